@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 	"unsafe"
@@ -41,39 +42,66 @@ const (
 // outerNames lead from the connection's root to the inner root.
 var outerNames = strings.Split(proc.InnerRoot[1:], "/")
 
-// mountInnerRoot mounts the inner root of a new connection at path, and completes note. The outer
-// directories are mounted only in a private namespace, so a failure leaves nothing behind.
+// mountInnerRoot mounts the inner root of a new connection at path, and completes note. A failure
+// leaves nothing behind.
+//
+// One goroutine makes the system calls, and another answers them. Each call may send a request:
+// with any audit rule, the kernel asks for the capabilities of the file that a path names.
 func mountInnerRoot(fs *FS, path string, note *handover.Mount, o MountOptions) (s *server, err error) {
-	with, tree := ServerOptions(o), -1
-	err = proc.InPrivateMounts(func() error {
-		fd, err := mountDevice(path, with, o.Allow)
-		if err != nil {
-			return err
-		}
-		if s, err = openDevice(fs, fd, with, note, o.Log); err != nil {
-			return err
-		}
-		tree, err = cloneInnerRoot(s, path)
-		return err
-	})
-	if tree >= 0 {
-		defer unix.Close(tree)
-	}
-	if err == nil {
-		err = unix.MoveMount(tree, "", unix.AT_FDCWD, path, unix.MOVE_MOUNT_F_EMPTY_PATH)
-	}
-	if err != nil && s != nil {
-		err = errors.Join(err, s.inbox.Close(), unix.Close(s.fd))
-	}
+	below, _, err := topmost(path)
 	if err != nil {
 		return nil, err
 	}
-	s.hasInnerRoot = true
-	return s, nil
+	var moveErr error
+	with, opened, finished := ServerOptions(o), make(chan *server), make(chan struct{})
+	go func() {
+		defer close(finished)
+		moveErr = moveInnerRoot(path, func() error {
+			fd, err := mountDevice(path, with, o.Allow)
+			if err != nil {
+				return err
+			}
+			fresh, err := openDevice(fs, fd, with, note, o.Log)
+			if err == nil {
+				opened <- fresh
+			}
+			return err
+		})
+	}()
+	select {
+	case s = <-opened:
+	case <-finished:
+		return nil, moveErr
+	}
+	if err = answerUntil(s, finished, path, below); err == nil && moveErr == nil {
+		s.hasInnerRoot = true
+		return s, nil
+	}
+	err = errors.Join(err, s.inbox.Close(), unix.Close(s.fd)) // this ends a call that waits
+	if <-finished; moveErr == nil {
+		err = takeBack(path, err)
+	}
+	return nil, errors.Join(moveErr, err)
+}
+
+// moveInnerRoot calls mount in a private namespace, and moves only the inner root to path in ours.
+func moveInnerRoot(path string, mount func() error) error {
+	var tree int
+	err := proc.InPrivateMounts(func() (err error) {
+		if err = mount(); err == nil {
+			tree, err = cloneInnerRoot(path)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer unix.Close(tree)
+	return os.NewSyscallError("move_mount", unix.MoveMount(tree, "", unix.AT_FDCWD, path, unix.MOVE_MOUNT_F_EMPTY_PATH))
 }
 
 // cloneInnerRoot returns a detached mount of the inner root of the connection at path.
-func cloneInnerRoot(s *server, path string) (tree int, err error) {
+func cloneInnerRoot(path string) (tree int, err error) {
 	outer, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return -1, err
@@ -81,17 +109,33 @@ func cloneInnerRoot(s *server, path string) (tree int, err error) {
 	defer unix.Close(outer)
 	found, release := nudge.Pin(proc.Self.FD(outer) + proc.InnerRoot)
 	defer release()
+	pin := <-found
+	if pin.Err != nil {
+		return -1, pin.Err
+	}
+	tree, err = unix.OpenTree(unix.AT_FDCWD, pin.Link, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+	return tree, os.NewSyscallError("open_tree", err)
+}
+
+// answerUntil answers the requests of moveInnerRoot until it has finished. Once a mount covers
+// below at path, requests come from other programs, and are left for the real server.
+func answerUntil(s *server, finished <-chan struct{}, path string, below proc.Mount) error {
 	buffer := make([]byte, largeRequest(mostWrite))
 	for began := time.Now(); time.Since(began) < walkDeadline; {
 		select {
-		case pin := <-found:
-			if pin.Err != nil {
-				return -1, pin.Err
-			}
-			return unix.OpenTree(unix.AT_FDCWD, pin.Link, unix.OPEN_TREE_CLONE|unix.OPEN_TREE_CLOEXEC)
+		case <-finished:
+			return nil
 		default:
 		}
 		if ready, _ := unix.Poll([]unix.PollFd{{Fd: int32(s.fd), Events: unix.POLLIN}}, 1); ready <= 0 {
+			continue
+		}
+		// The move waits for its own request, so the table cannot change between this and the read.
+		top, _, err := topmost(path)
+		if err != nil {
+			return err
+		}
+		if top.ID != below.ID {
 			continue
 		}
 		n, err := s.read(buffer)
@@ -99,10 +143,10 @@ func cloneInnerRoot(s *server, path string) (tree int, err error) {
 			err = answerWalk(s, headerOf(buffer))
 		}
 		if err != nil {
-			return -1, err
+			return err
 		}
 	}
-	return -1, fmt.Errorf("the inner root was not reached within %v", walkDeadline)
+	return fmt.Errorf("the inner root was not reached within %v", walkDeadline)
 }
 
 // answerWalk answers a request of the walk to the inner root, which is the only caller so far. All
@@ -126,7 +170,7 @@ func answerWalk(s *server, h *gofuse.InHeader) error {
 		}
 		entry.SetEntryTimeout(forEver)
 		body = bytesOf(&entry)
-	default: // a security module may ask for a label
+	default: // a label for a security module, or capabilities for the audit
 		out.Status = -int32(unix.ENODATA)
 	}
 	out.Length = uint32(outHeader + len(body))
