@@ -169,13 +169,13 @@ func (h *host) doAll(ctx context.Context, steps []call) error {
 
 // replaceGateways upgrades the installed gateways or takes them back, and stops at the first that
 // fails. Running ones hand their sockets over.
-func (f *fleet) replaceGateways(ctx context.Context, back bool) error {
+func (f *fleet) replaceGateways(ctx context.Context, change Change) error {
 	for _, h := range f.hosts {
 		g, err := h.findGateway(ctx)
 		switch {
 		case err != nil, g.program == "":
-		case !back:
-			err = f.upgradeGateway(ctx, h, g)
+		case !change.Back:
+			err = f.upgradeGateway(ctx, h, g, change.Finish)
 		case g.before:
 			var said string
 			if said, err = h.doGateway(ctx, "back", g.program); said != "" {
@@ -191,7 +191,7 @@ func (f *fleet) replaceGateways(ctx context.Context, back bool) error {
 	return nil
 }
 
-func (f *fleet) upgradeGateway(ctx context.Context, h *host, g gatewayFacts) error {
+func (f *fleet) upgradeGateway(ctx context.Context, h *host, g gatewayFacts, finish bool) error {
 	p, err := f.gatewayFor(ctx, h)
 	if err == nil && p.sum == g.sum {
 		return nil
@@ -200,6 +200,9 @@ func (f *fleet) upgradeGateway(ctx context.Context, h *host, g gatewayFacts) err
 		if err = f.stageGateway(ctx, h, p, g.program); err != nil && !errors.Is(err, errOtherVersion) {
 			return err
 		}
+	}
+	if err != nil && finish {
+		return h.checkGatewayVersion(ctx, g, err)
 	}
 	if err != nil { // an old gateway works with a new daemon until the finish
 		f.say(h, "WARNING: it keeps its old gateway, because %s. Replace it before you finish the upgrade: it serves no files from a mount that is made afterwards", honeyant.Plain(err))
@@ -210,6 +213,16 @@ func (f *fleet) upgradeGateway(ctx context.Context, h *host, g gatewayFacts) err
 	}
 	f.say(h, "has the new gateway")
 	return nil
+}
+
+// checkGatewayVersion holds the finish back for a gateway that could not be replaced, unless a
+// package or a person has done that.
+func (h *host) checkGatewayVersion(ctx context.Context, g gatewayFacts, why error) error {
+	var said struct{ Version string }
+	if err := h.ask(ctx, &said, call{script: gatewayScript, words: []string{"version", g.program}}); err == nil && said.Version == version.Text() {
+		return nil
+	}
+	return fmt.Errorf("%w. The finish waits until %s is replaced or removed, since an old gateway serves no files from a mount that is made afterwards", why, g.program)
 }
 
 // stopGateway stops a gateway that Up has installed: its downloads would keep the mounts busy.

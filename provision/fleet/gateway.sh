@@ -35,6 +35,8 @@ stage() {
   chmod 755 "$1.new" && "$1.new" version --json
 }
 
+version() { "$1" version --json; }
+
 noted() { [ ! -e "$1" ] || cat "$1"; }
 
 authority() { ! grep -qs '^[[:space:]]*acme_ca[[:space:]]' "$1" || echo own; }

@@ -85,7 +85,13 @@ func TestGateway(t *testing.T) {
 	alone.Say = now.Say
 	_, err = Upgrade(t.Context(), alone, Change{})
 	expect(err, "old", "keeps its old gateway, because there is no gateway")
+	if _, err = Upgrade(t.Context(), alone, Change{Finish: true}); err != nil {
+		t.Errorf("the installed gateway has this version, but holds the finish back: %v", err)
+	}
 	m.write("gateway version", "0.0.1")
+	if _, err = Upgrade(t.Context(), alone, Change{Finish: true}); err == nil || !strings.Contains(err.Error(), "The finish waits until") {
+		t.Errorf("the finish with an old gateway: %v", err)
+	}
 	_, err = Upgrade(t.Context(), now, Change{})
 	expect(err, "old", "has version 0.0.1")
 	m.write("gateway version", "")

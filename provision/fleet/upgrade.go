@@ -73,7 +73,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		}
 	}
 	if change.Back { // first: the daemon's way back deletes the older programs
-		if err := f.replaceGateways(ctx, true); err != nil {
+		if err := f.replaceGateways(ctx, change); err != nil {
 			return "", err
 		}
 	}
@@ -99,7 +99,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		return "", nil
 	}
 	one = administrator(ctx, f.hosts, one)
-	if err := f.replaceGateways(ctx, false); err != nil || one.isClient() {
+	if err := f.replaceGateways(ctx, change); err != nil || one.isClient() {
 		return "", err
 	}
 	text, err := conclude(ctx, one, change, before, isListed)

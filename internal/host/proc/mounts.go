@@ -12,6 +12,7 @@ const MountTable = "/proc/self/mountinfo"
 // InnerRoot is the directory of a fuse.honeyant connection that is the root of its files, if the
 // connection has one (package fuse). Mount.Root leaves it out. A gateway of 0.8.0 would not, and so
 // would miss the secrets that it must hide. But it serves nothing that lies below this path.
+// The next daemon recognizes a running mount by the path, so it cannot simply change.
 const InnerRoot = "/.honeyant/gateway/stek/root"
 
 // Mount is a line of proc_pid_mountinfo(5). One whose daemon is dead or hung is listed too.
