@@ -60,7 +60,7 @@ type UpgradeOptions struct {
 // take it for down, and it can get its older program back.
 func AwaitUpgrade(ctx context.Context, o UpgradeOptions) error {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &census{o: o, began: time.Now(), heard: map[honeyant.NodeID]sighting{}}
+	c := &census{o: o, began: time.Now(), heard: map[honeyant.NodeID]memberReport{}}
 	c.calls = rpc.NewClient(o.Network, c.resolve, rpc.ProtoControl, o.RPC)
 	var work sync.WaitGroup
 	defer c.calls.Close()
@@ -99,12 +99,12 @@ type census struct {
 	began time.Time
 
 	mu     sync.Mutex // guards the fields below
-	heard  map[honeyant.NodeID]sighting
+	heard  map[honeyant.NodeID]memberReport
 	leader honeyant.NodeID // an older leader that has had a heartbeat of this node
 }
 
-// sighting is what a member said last. Knows is 0 if its program is too old to tell.
-type sighting struct {
+// memberReport is what a member said last. Knows is 0 if its program is too old to tell.
+type memberReport struct {
 	stage
 	at time.Time
 }
@@ -131,7 +131,7 @@ func (c *census) own() []byte {
 func (c *census) note(id honeyant.NodeID, s stage) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.heard[id] = sighting{s, time.Now()}
+	c.heard[id] = memberReport{s, time.Now()}
 }
 
 // serve hears the members that this node cannot call, such as those behind NAT. It never answers

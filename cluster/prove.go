@@ -23,7 +23,7 @@ type proof struct {
 
 // proven reports whether the node answers at the address that it announced; if that is not known
 // yet it is found out in the background. The caller holds mu.
-func (t *Tracker) proven(id honeyant.NodeID, h *heard, address string, now time.Time) bool {
+func (t *Tracker) proven(id honeyant.NodeID, h *heartbeatState, address string, now time.Time) bool {
 	if t.o.Reaches == nil {
 		return true
 	}

@@ -16,7 +16,7 @@ func TestRepliesDoNotGrowWithTheColony(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			tracker := NewTracker(TrackerOptions{})
 			defer tracker.Close()
-			tracker.nodes = map[honeyant.NodeID]*heard{2: {}}
+			tracker.nodes = map[honeyant.NodeID]*heartbeatState{2: {}}
 			m := &honeyant.Map{}
 			for id := range honeyant.StoreID(stores) {
 				m.Stores = append(m.Stores, honeyant.Store{ID: id, Available: 1 << 30})

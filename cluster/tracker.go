@@ -73,7 +73,7 @@ type Tracker struct {
 	epoch     uint64     // of the leadership; 0: this node does not lead
 	since     time.Time  // when it began
 	confirmed time.Time  // the last moment at which this node certainly led
-	nodes     map[honeyant.NodeID]*heard
+	nodes     map[honeyant.NodeID]*heartbeatState
 	usage     map[honeyant.StoreID]StoreUsage
 	useless   map[honeyant.NodeID]time.Duration // see SetUseless
 	absent    map[honeyant.StoreID]absence
@@ -86,8 +86,8 @@ type Tracker struct {
 	floor     uint64              // published versions lie above it; kept from leadership to leadership
 }
 
-// heard is what the tracker knows of a node by its heartbeats.
-type heard struct {
+// heartbeatState is what the tracker knows of a node by its heartbeats.
+type heartbeatState struct {
 	at     time.Time // of the last heartbeat, or the begin of the leadership
 	spoke  bool      // a heartbeat came in this epoch
 	down   bool
@@ -143,12 +143,12 @@ func (t *Tracker) Lead(epoch uint64) {
 		return
 	}
 	t.epoch, t.since, t.confirmed, t.published, t.unrest, t.hurry = epoch, now, time.Time{}, nil, now, false
-	t.nodes, t.usage = map[honeyant.NodeID]*heard{}, map[honeyant.StoreID]StoreUsage{}
+	t.nodes, t.usage = map[honeyant.NodeID]*heartbeatState{}, map[honeyant.StoreID]StoreUsage{}
 	t.absent = map[honeyant.StoreID]absence{}
 	if last != nil {
 		t.floor = max(t.floor, last.Version)
 		for _, n := range last.Nodes {
-			t.nodes[n.ID] = &heard{at: now, down: n.State == honeyant.NodeDown}
+			t.nodes[n.ID] = &heartbeatState{at: now, down: n.State == honeyant.NodeDown}
 		}
 		for _, s := range last.Stores {
 			t.usage[s.ID] = StoreUsage{ID: s.ID, Used: s.Used, Available: s.Available}
@@ -288,7 +288,7 @@ func (t *Tracker) note(node honeyant.NodeID, b *beat, now time.Time) {
 	h := t.nodes[node]
 	fresh := h == nil || h.down || b.Refresh
 	if h == nil {
-		h = &heard{}
+		h = &heartbeatState{}
 		t.nodes[node] = h
 	}
 	began := !h.spoke || changedProgram(&h.last.Report, &b.Report)

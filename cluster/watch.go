@@ -163,7 +163,7 @@ func (t *Tracker) judge(n *honeyant.Node, now time.Time) meta.Op {
 	}
 	h := t.nodes[n.ID]
 	if h == nil {
-		h = &heard{at: t.since}
+		h = &heartbeatState{at: t.since}
 		if t.published != nil {
 			h.at = now // joined under this leadership
 		}

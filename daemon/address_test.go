@@ -24,7 +24,7 @@ func freePort(t *testing.T, host string) string {
 // there.
 func TestInitNamesItsAddress(t *testing.T) {
 	for range 3 {
-		join, err := Init(t.Context(), Place{Dir: t.TempDir(), Listen: freePort(t, "0.0.0.0"), Capacity: 64 << 20})
+		join, err := Init(t.Context(), NodeOptions{Dir: t.TempDir(), Listen: freePort(t, "0.0.0.0"), Capacity: 64 << 20})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +39,7 @@ func TestInitNamesItsAddress(t *testing.T) {
 func TestJoinOverIPv6(t *testing.T) {
 	first := freePort(t, "::1")
 	dir := t.TempDir()
-	join, err := Init(t.Context(), Place{Dir: dir, Listen: first, Capacity: 64 << 20})
+	join, err := Init(t.Context(), NodeOptions{Dir: dir, Listen: first, Capacity: 64 << 20})
 	if err != nil || join.Address != first {
 		t.Fatalf("%+v, %v", join, err)
 	}
@@ -52,13 +52,13 @@ func TestJoinOverIPv6(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := freePort(t, "::1")
-	if _, err := Join(t.Context(), Place{Dir: t.TempDir(), Name: "six", Listen: other, Capacity: 64 << 20}, api.Join{Address: "http://" + first + "/", Token: join.Token}); err != nil {
+	if _, err := Join(t.Context(), NodeOptions{Dir: t.TempDir(), Name: "six", Listen: other, Capacity: 64 << 20}, api.Join{Address: "http://" + first + "/", Token: join.Token}); err != nil {
 		t.Fatal(err)
 	}
 	if one, _, err := n.commands.Find("six"); err != nil || one.Address != other {
 		t.Errorf("the colony knows %+v, %v", one, err)
 	}
-	again, err := Join(t.Context(), Place{Dir: t.TempDir(), Name: "six", Listen: other, Capacity: 64 << 20}, join)
+	again, err := Join(t.Context(), NodeOptions{Dir: t.TempDir(), Name: "six", Listen: other, Capacity: 64 << 20}, join)
 	if err != nil || again.Earlier != "n2" {
 		t.Errorf("joining again without its directory: %+v, %v; want n2 to be named", again, err)
 	}

@@ -21,18 +21,18 @@ const (
 	damagedFile    = "damaged"    // repair the metadata before starting
 )
 
-// home is the node's directory, with the markers that steer the next start.
-type home struct {
+// nodeDir is the node's directory, with the markers that steer the next start.
+type nodeDir struct {
 	path string // the node's directory
 	dir  config.Layout
 	fs   vfs.FS
 	log  *slog.Logger
 }
 
-func (h *home) marker(name string) string { return filepath.Join(h.path, name) }
+func (h *nodeDir) marker(name string) string { return filepath.Join(h.path, name) }
 
 // unmark durably removes a marker, if it is there.
-func (h *home) unmark(name string) error {
+func (h *nodeDir) unmark(name string) error {
 	if err := os.Remove(h.marker(name)); errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {
@@ -43,7 +43,7 @@ func (h *home) unmark(name string) error {
 
 // moveAside durably renames directories of the metadata. Give the log first: it must never be there
 // without a state that fits it. Nothing deletes them but the operator.
-func (h *home) moveAside(why string, dirs ...string) error {
+func (h *nodeDir) moveAside(why string, dirs ...string) error {
 	suffix := asideSuffix(why)
 	for _, dir := range dirs {
 		if err := h.fs.Rename(dir, dir+suffix); errors.Is(err, os.ErrNotExist) {
@@ -61,7 +61,7 @@ func (h *home) moveAside(why string, dirs ...string) error {
 
 // setAside moves superseded metadata out of the way (rule 4). The stores stay: chunk IDs and
 // generations prevent mix-ups.
-func (h *home) setAside() error {
+func (h *nodeDir) setAside() error {
 	if _, err := os.Stat(h.marker(supersededFile)); err != nil {
 		return nil
 	}

@@ -23,7 +23,7 @@ func founded(t *testing.T) (n *Node, dir string) {
 	t.Helper()
 	address := socket.FreeAddressFor(t, "127.0.0.1")
 	dir = t.TempDir()
-	if _, err := Init(t.Context(), Place{Dir: dir, Listen: address, Capacity: 64 << 20}); err != nil {
+	if _, err := Init(t.Context(), NodeOptions{Dir: dir, Listen: address, Capacity: 64 << 20}); err != nil {
 		t.Fatal(err)
 	}
 	n, err := Open(t.Context(), dir, Options{})

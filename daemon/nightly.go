@@ -6,7 +6,7 @@ package daemon
 import "github.com/honeyant/honeyant/filesystem/snapshot"
 
 // nightlyRoom is snapshot.Options.Room.
-func (n *Node) nightlyRoom() (r snapshot.Room, err error) {
+func (n *Node) nightlyRoom() (r snapshot.Space, err error) {
 	r.Total, r.Free, err = n.commands.Trash().Room(n.reserved.Hide(n.tracker.Map()))
 	_, r.MetadataTight = n.disk.room()
 	return r, err

@@ -105,7 +105,7 @@ type lifetime struct {
 
 // localDisks are this machine's disks.
 type localDisks struct {
-	home   *home
+	home   *nodeDir
 	disk   *diskWatch
 	probe  *probe // of the metadata's disk
 	stores *stores

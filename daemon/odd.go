@@ -101,7 +101,7 @@ func (d *database) beforeRestore() error {
 }
 
 // oddCopies lists the odd states that were moved aside and are still there, the oldest first.
-func (h *home) oddCopies() []alerts.OddCopy {
+func (h *nodeDir) oddCopies() []alerts.OddCopy {
 	names, _ := h.fs.List(h.path) // a disk that fails has its own alert
 	slices.Sort(names)
 	var copies []alerts.OddCopy
@@ -115,7 +115,7 @@ func (h *home) oddCopies() []alerts.OddCopy {
 	return copies
 }
 
-func (h *home) newestOddCopy() alerts.OddCopy {
+func (h *nodeDir) newestOddCopy() alerts.OddCopy {
 	copies := h.oddCopies()
 	if len(copies) == 0 {
 		return alerts.OddCopy{}

@@ -183,7 +183,7 @@ func (n *Node) monitorStores(ctx context.Context) {
 		err := n.stores.register(ctx, n.agent)
 		if err == nil {
 			n.agent.Wake()
-			stock := &stock{known: n.colony.Map, usage: n.stores.usage, ask: n.commands.AskLeader}
+			stock := &inventoryClient{known: n.colony.Map, usage: n.stores.usage, ask: n.commands.AskLeader}
 			n.absences.run(ctx, stock.await)
 			return
 		}

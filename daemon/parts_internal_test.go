@@ -67,9 +67,9 @@ type doerFunc func(meta.Op) (meta.Reply, error)
 
 func (f doerFunc) Do(_ context.Context, op meta.Op) (meta.Reply, error) { return f(op) }
 
-func newHome(t *testing.T) *home {
+func newHome(t *testing.T) *nodeDir {
 	path := t.TempDir()
-	return &home{path: path, dir: config.Layout(path), fs: vfs.Default, log: discard}
+	return &nodeDir{path: path, dir: config.Layout(path), fs: vfs.Default, log: discard}
 }
 
 func touch(t *testing.T, paths ...string) {

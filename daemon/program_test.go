@@ -71,7 +71,7 @@ func TestJoinWithTheAddressThatIsSeen(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	reply, err := Join(t.Context(), Place{Dir: dir, Name: "far", Advertise: SeenAddress, Capacity: 64 << 20}, join)
+	reply, err := Join(t.Context(), NodeOptions{Dir: dir, Name: "far", Advertise: SeenAddress, Capacity: 64 << 20}, join)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestJoinWithTheAddressThatIsSeen(t *testing.T) {
 	if err != nil || c.Address() != want || c.Name != "far" || c.Stores[0].Capacity != 64<<20 {
 		t.Errorf("its configuration says %+v, %v", c, err)
 	}
-	if _, err := Init(t.Context(), Place{Dir: t.TempDir(), Advertise: SeenAddress}); !errors.Is(err, honeyant.Invalid) {
+	if _, err := Init(t.Context(), NodeOptions{Dir: t.TempDir(), Advertise: SeenAddress}); !errors.Is(err, honeyant.Invalid) {
 		t.Errorf("the first machine is seen by nobody: %v", err)
 	}
 }

@@ -132,7 +132,7 @@ func setAside(path string, prepare func(*config.Config) error) (made []string, e
 			return made, err
 		}
 	}
-	h := &home{path: string(dir.Layout)}
+	h := &nodeDir{path: string(dir.Layout)}
 	// The marker goes last: until then, a second call finishes the work.
 	for _, step := range [][]string{
 		{dir.Raft(), dir.Meta(), h.marker(promotedFile), h.marker(supersededFile), h.marker(damagedFile), h.marker("linked")},

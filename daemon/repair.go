@@ -79,7 +79,7 @@ type repairer struct {
 	damage        *damage
 	openCopy      func(last *honeyant.Map) error
 	quorumOptions func(*honeyant.Map, raft.StateMachine) raft.Options
-	home          *home
+	home          *nodeDir
 }
 
 // open opens this node's copy of the metadata, and repairs it if need be.

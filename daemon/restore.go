@@ -342,7 +342,7 @@ func (r *restoring) install(path string, self honeyant.NodeID, to uint32, made t
 		}
 	}
 	// These are about the old metadata. The next start would move the restored one aside for them.
-	h := &home{path: path}
+	h := &nodeDir{path: path}
 	if err := errors.Join(h.unmark(supersededFile), h.unmark(damagedFile)); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 // RestoreFromBucket is Restore with one of a bucket's backups. A machine that is not a member is
 // set up as p says and replaces all members. It gets its certificate last, so an interrupted
 // restore can be repeated.
-func RestoreFromBucket(ctx context.Context, p Place, source *buckets.Recovery, from *backup.Found) (done api.BackupFound, err error) {
+func RestoreFromBucket(ctx context.Context, p NodeOptions, source *buckets.Recovery, from *backup.Found) (done api.BackupFound, err error) {
 	r := newRestoring(p.Parts.withDefaults())
 	if r.dir, err = config.OpenDir(p.Dir); err != nil {
 		return done, err

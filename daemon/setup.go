@@ -10,7 +10,7 @@ import (
 // keepSetup adds the commands about machines' exports and sites. A daemon also keeps its own up to
 // date; other processes do not speak for their machine's gateway and services.
 func (n builder) keepSetup(all api.Methods, daemon bool) api.Methods {
-	places := setup.Places{Node: n.path, Gateway: n.path, Units: n.path}
+	places := setup.Dirs{Node: n.path, Gateway: n.path, Units: n.path}
 	if daemon {
 		places = setup.PlacesOf(n.path)
 	}

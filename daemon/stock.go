@@ -16,8 +16,8 @@ const (
 	stockMost  = 3 * time.Second
 )
 
-// stock asks the leader for an inventory of this node's stores.
-type stock struct {
+// inventoryClient asks the leader for an inventory of this node's stores.
+type inventoryClient struct {
 	known func() *honeyant.Map // this node's newest map
 	usage func() []cluster.StoreUsage
 	ask   func(ctx context.Context, name string, params, result any) error
@@ -25,7 +25,7 @@ type stock struct {
 
 // await has the leader compare this node's stores with the metadata, and waits for that. A
 // disk may have been rolled back, and its missing replicas count as copies until then.
-func (s *stock) await(ctx context.Context) bool {
+func (s *inventoryClient) await(ctx context.Context) bool {
 	began := time.Now()
 	for pause := stockFirst; !s.stocked(ctx, began); pause = wait.Next(pause, stockFirst, stockMost) {
 		if wait.For(ctx, pause) != nil {
@@ -35,7 +35,7 @@ func (s *stock) await(ctx context.Context) bool {
 	return true
 }
 
-func (s *stock) stocked(ctx context.Context, since time.Time) bool {
+func (s *inventoryClient) stocked(ctx context.Context, since time.Time) bool {
 	req, m := handlers.StockRequest{Age: time.Since(since)}, s.known()
 	for _, u := range s.usage() {
 		if store, _ := m.Store(u.ID); store.State == honeyant.StoreRemoved {

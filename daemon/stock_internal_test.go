@@ -15,7 +15,7 @@ import (
 func TestStockIsAskedForUntilItIsTaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		s := &stock{known: always(colonyOf("s", "sd")), usage: always([]cluster.StoreUsage{{ID: 1}})}
+		s := &inventoryClient{known: always(colonyOf("s", "sd")), usage: always([]cluster.StoreUsage{{ID: 1}})}
 		s.ask = func(_ context.Context, _ string, params, result any) error {
 			if req := params.(handlers.StockRequest); req.Age > time.Since(began) || !slices.Equal(req.Stores, []honeyant.StoreID{1}) {
 				t.Errorf("it asks for %+v", req)
@@ -37,7 +37,7 @@ func TestStockIsAskedForUntilItIsTaken(t *testing.T) {
 func TestARemovedStoreIsNotAwaited(t *testing.T) {
 	m := colonyOf("s", "s")
 	m.Stores[1].State = honeyant.StoreRemoved
-	s := &stock{known: always(m), usage: always([]cluster.StoreUsage{{ID: m.Stores[1].ID}})}
+	s := &inventoryClient{known: always(m), usage: always([]cluster.StoreUsage{{ID: m.Stores[1].ID}})}
 	if !s.stocked(t.Context(), time.Now()) {
 		t.Error("the machine stays in doubt until its next start")
 	}

@@ -56,7 +56,7 @@ type verifier struct {
 	transfer    func(context.Context) error
 	verifyLog   func(pebblekv.Pace) error
 	verifyState func(pebblekv.Pace) error
-	home        *home
+	home        *nodeDir
 	trust       *trust
 	asked       askedPasses
 }

@@ -30,7 +30,7 @@ import (
 
 // wireLocal makes the parts that need only the directory. plain is Parts.FS without encryption.
 func (n builder) wireLocal(plain vfs.FS) {
-	n.home = &home{path: n.path, dir: n.dir.Layout, fs: n.parts.FS, log: n.log}
+	n.home = &nodeDir{path: n.path, dir: n.dir.Layout, fs: n.parts.FS, log: n.log}
 	n.address = &ownAddress{self: n.identity.Self(), dir: n.dir.Layout, cfg: n.cfg, log: n.log}
 	n.disk = &diskWatch{dir: n.dir.Layout, cfg: n.cfg, fs: n.parts.FS, log: n.log,
 		onFull: func() { n.leadership.hurry() }}

@@ -32,7 +32,7 @@ type leadership struct {
 	leases        *lease.Table
 	lockQueue     *lease.LockQueue
 	logs          openLogs
-	surveys       surveys
+	surveys       lastReplicaScans
 	ttls          *leaseTTLs
 	patience      *leaderPatience
 	policyChanges atomic.Uint32 // applied batches for which changesPolicies holds

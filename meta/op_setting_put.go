@@ -63,7 +63,7 @@ func (o *PutSetting) eval(tx *Tx) (Reply, error) {
 			nameKeysAfterUpgrade(tx)
 		}
 		if was < feature.Conflicts && level >= feature.Conflicts {
-			conflictPlaces{tx, honeyant.MainVolume}.limitOlder()
+			conflictDirs{tx, honeyant.MainVolume}.limitOlder()
 		}
 	}
 	switch {

@@ -11,9 +11,9 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// Holdings summarizes a copy of the metadata. The counts cover the keys that Export yields. The
+// Summary describes a copy of the metadata. The counts cover the keys that Export yields. The
 // other fields are read from the database.
-type Holdings struct {
+type Summary struct {
 	Cluster     string
 	Incarnation uint32
 	Applied     uint64 // index of the last log entry that it includes
@@ -26,7 +26,7 @@ type Holdings struct {
 }
 
 // Count adds one key and its value to the counts.
-func (h *Holdings) Count(key, value []byte) {
+func (h *Summary) Count(key, value []byte) {
 	h.Pairs++
 	h.Bytes += uint64(len(key) + len(value))
 	if len(key) == 0 {
@@ -60,8 +60,8 @@ func exported(key []byte) bool {
 // Export calls each, in key order, for every record of db that belongs in a backup, and returns a
 // summary. db must not change meanwhile. each may be nil. It must not retain its arguments, and an
 // error from it stops the export.
-func Export(db kv.Reader, each func(key, value []byte) error) (Holdings, error) {
-	var h Holdings
+func Export(db kv.Reader, each func(key, value []byte) error) (Summary, error) {
+	var h Summary
 	var applied appliedRecord
 	tx := newTx(db, Env{})
 	tx.load(appliedKey, applied.fields)

@@ -209,7 +209,7 @@ func (l *lateChange) cause() string {
 // chooseName finds the place for a user's version, and enters it in the record of losses.
 func (l *lateChange) chooseName(tx *Tx, uid uint32, ino honeyant.Ino, name, what string) error {
 	from, _ := l.name()
-	dir, at, err := conflictPlaces{tx, l.v}.choose(uid, cmp.Or(from, l.premise.Dir))
+	dir, at, err := conflictDirs{tx, l.v}.choose(uid, cmp.Or(from, l.premise.Dir))
 	if err != nil {
 		return err
 	}

@@ -25,15 +25,15 @@ const (
 // conflictsLimit is the least that a quota can have, since 0 is no limit.
 var conflictsLimit = record.Amount{Bytes: 1, Files: 1}
 
-// conflictPlaces keeps the directories of the conflicts.
-type conflictPlaces inVolume
+// conflictDirs keeps the directories of the conflicts.
+type conflictDirs inVolume
 
 // choose returns the directory for a user's version of a file in from, and its path:
 //
 //	/.conflicts/UID             if the user can reach from
 //	/.conflicts/group-GID/UID   if he can as a member of that group; the leader knows no members
 //	/.conflicts/0               otherwise, or if from is unknown
-func (x conflictPlaces) choose(uid uint32, from honeyant.Ino) (_ honeyant.Ino, at string, err error) {
+func (x conflictDirs) choose(uid uint32, from honeyant.Ino) (_ honeyant.Ino, at string, err error) {
 	dir, err := x.directory(honeyant.RootIno, conflictsDir, acl.Gate{Mode: 0o755})
 	if err != nil {
 		return 0, "", err
@@ -60,7 +60,7 @@ func (x conflictPlaces) choose(uid uint32, from honeyant.Ino) (_ honeyant.Ino, a
 
 // reader returns the user, with the one group that he may need to reach a directory. Where that
 // does not do, it returns root.
-func (x conflictPlaces) reader(uid uint32, ino honeyant.Ino) acl.Caller {
+func (x conflictDirs) reader(uid uint32, ino honeyant.Ino) acl.Caller {
 	dir, ok := trees(x).peek(ino)
 	if uid == 0 || !ok || !dir.Attr.IsDir() {
 		return acl.Caller{}
@@ -110,7 +110,7 @@ func groupsOf(g acl.Gate) []uint32 {
 }
 
 // directory finds or makes a directory that admits nobody whom want does not.
-func (x conflictPlaces) directory(parent honeyant.Ino, name string, want acl.Gate) (*record.Inode, error) {
+func (x conflictDirs) directory(parent honeyant.Ino, name string, want acl.Gate) (*record.Inode, error) {
 	const op = "meta.Flush"
 	byGroup := want.Mode&0o007 == 0 && want.Mode&0o070 != 0
 	next := name
@@ -133,7 +133,7 @@ func (x conflictPlaces) directory(parent honeyant.Ino, name string, want acl.Gat
 }
 
 // make creates that directory. One for a group inherits neither another group nor an ACL.
-func (x conflictPlaces) make(parent honeyant.Ino, name string, want acl.Gate, byGroup bool) (*record.Inode, error) {
+func (x conflictDirs) make(parent honeyant.Ino, name string, want acl.Gate, byGroup bool) (*record.Inode, error) {
 	_, err := (&Make{Volume: x.v, Parent: parent, Name: name, Mode: honeyant.ModeDir | want.Mode, UID: want.UID}).eval(x.tx)
 	if err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func (x conflictPlaces) make(parent honeyant.Ino, name string, want acl.Gate, by
 }
 
 // limit gives /.conflicts its quota, unless a person has set one.
-func (x conflictPlaces) limit(top *record.Inode) {
+func (x conflictDirs) limit(top *record.Inode) {
 	if !top.QuotaRoot {
 		x.tx.quotas(x.v).begin(top, conflictsLimit)
 		top.Attr.Version++
@@ -157,7 +157,7 @@ func (x conflictPlaces) limit(top *record.Inode) {
 }
 
 // limitOlder is called when level 6 comes.
-func (x conflictPlaces) limitOlder() {
+func (x conflictDirs) limitOlder() {
 	top, err := x.tx.child("meta.PutSetting", x.v, honeyant.RootIno, conflictsDir)
 	if err == nil && top.Attr.IsDir() && top.Attr.UID == 0 {
 		x.limit(top)

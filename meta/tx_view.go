@@ -78,7 +78,7 @@ func (t *Tx) preserve(key []byte) {
 	}
 	_, saved := t.get(history.Key(key, base))
 	if !saved && base != head.Base { // it may be saved under a later view that was dropped
-		saved, err = history.Past{DB: t.base, Base: base}.Changed(key)
+		saved, err = history.MemberReader{DB: t.base, Base: base}.Changed(key)
 		t.fail(err)
 	}
 	if !saved {

@@ -57,12 +57,9 @@ func (id JobID) Check() error {
 	return nil
 }
 
-// ID is the name under which a JobID is embedded. Package alerts has released that field.
-type ID = JobID
-
 // Job is what a person has defined.
 type Job struct {
-	ID
+	JobID
 	Schedule string    `json:"schedule"`
 	Command  []string  `json:"command"`
 	Since    time.Time `json:"since"` // it has this schedule; nothing was due before
@@ -114,7 +111,7 @@ func LoadJob(ctx context.Context, colony registry.Client, id JobID) (j Job, _ er
 	if e.Version == 0 {
 		return j, honeyant.E("", honeyant.NotExist, "", fmt.Errorf("there is no %s; see: honeyant app job ls", id.Words()))
 	}
-	if json.Unmarshal(e.Value, &j) != nil || j.ID != id || len(j.Command) == 0 {
+	if json.Unmarshal(e.Value, &j) != nil || j.JobID != id || len(j.Command) == 0 {
 		return j, honeyant.E("", honeyant.Corrupt, "", fmt.Errorf("the %s is damaged; add it again", id.Words()))
 	}
 	return j, nil

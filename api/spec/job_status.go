@@ -15,7 +15,7 @@ import (
 
 // JobStatus is a job as people see it. It lacks the command, which may hold a secret.
 type JobStatus struct {
-	ID
+	JobID
 	Schedule string    `json:"schedule"`
 	Next     time.Time `json:"next,omitzero"`
 	Rests    bool      `json:"rests,omitempty"` // its application is not live
@@ -58,7 +58,7 @@ func ListJobs(ctx context.Context, colony registry.Client, app string) ([]Listed
 // JudgeJob returns how a job fares, from the entry of its state.
 func JudgeJob(j *Job, state registry.Entry, live LiveApp, now time.Time) JobStatus {
 	s := DecodeJobState(state.Value)
-	status := JobStatus{ID: j.ID, Schedule: j.Schedule, Rests: live.Release.App == ""}
+	status := JobStatus{JobID: j.JobID, Schedule: j.Schedule, Rests: live.Release.App == ""}
 	s.loseIfSilent(state.Modified, now)
 	when, err := ParseSchedule(j.Schedule)
 	switch {

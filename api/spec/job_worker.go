@@ -73,7 +73,7 @@ func LoadWorkers(ctx context.Context, colony registry.Client, named Release) ([]
 // Workers returns the release's, by name. They have no schedule.
 func (r *ReleaseRecord) Workers() (all []Job) {
 	for _, name := range slices.Sorted(maps.Keys(r.Spec.Workers)) {
-		all = append(all, Job{ID: JobID{App: r.App, Name: name, Worker: true}, Command: LineCommand(r.Spec.Workers[name])})
+		all = append(all, Job{JobID: JobID{App: r.App, Name: name, Worker: true}, Command: LineCommand(r.Spec.Workers[name])})
 	}
 	return all
 }
@@ -173,7 +173,7 @@ func ListWorkers(ctx context.Context, colony registry.Client, live Release, now 
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, JudgeWorker(w.ID, state, live, now))
+		all = append(all, JudgeWorker(w.JobID, state, live, now))
 	}
 	return all, nil
 }

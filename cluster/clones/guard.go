@@ -25,19 +25,19 @@ const (
 	mostRivals = 16              // of one node
 )
 
-// verdict says whether an instance may act as its node.
-type verdict string
+// decision says whether an instance may act as its node.
+type decision string
 
 const (
-	free      verdict = "free"
-	undecided verdict = "undecided" // the other one has only just fallen silent
-	taken     verdict = "taken"
+	free      decision = "free"
+	undecided decision = "undecided" // the other one has only just fallen silent
+	taken     decision = "taken"
 )
 
 // answer is a verdict, with the other instance's address if that is taken.
 type answer struct {
-	Verdict verdict `json:"verdict"`
-	Other   string  `json:"other,omitempty"`
+	Verdict decision `json:"verdict"`
+	Other   string   `json:"other,omitempty"`
 }
 
 // Options configure a Guard.
@@ -240,23 +240,23 @@ func (m *member) note(instance uint64, host string) *rival {
 	return r
 }
 
-// Sighting is a clone that has been refused within the last minute.
-type Sighting struct {
+// RefusedClone is a clone that has been refused within the last minute.
+type RefusedClone struct {
 	Node            honeyant.NodeID
 	Clone, Original string // their addresses
 }
 
 // Sightings lists the clones, in the order of their nodes and addresses.
-func (g *Guard) Sightings() (list []Sighting) {
+func (g *Guard) Sightings() (list []RefusedClone) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for node, m := range g.nodes {
 		for _, r := range m.rivals {
 			if r.other != "" && r.last.Age() < remembered {
-				list = append(list, Sighting{node, r.host, r.other})
+				list = append(list, RefusedClone{node, r.host, r.other})
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b Sighting) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Clone, b.Clone)) })
+	slices.SortFunc(list, func(a, b RefusedClone) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Clone, b.Clone)) })
 	return list
 }

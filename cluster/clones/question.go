@@ -63,7 +63,7 @@ func (g *Guard) ask(ctx context.Context) answer {
 	}
 	answers[len(members)] = g.askOriginal(ctx)
 	all.Wait()
-	for _, v := range []verdict{taken, undecided, free} {
+	for _, v := range []decision{taken, undecided, free} {
 		if i := slices.IndexFunc(answers, func(a answer) bool { return a.Verdict == v }); i >= 0 {
 			return answers[i]
 		}

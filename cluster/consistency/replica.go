@@ -47,7 +47,7 @@ type Replica struct {
 	self   honeyant.NodeID
 	host   Host
 	log    *slog.Logger
-	file   standingFile
+	file   replicaStateFile
 	wanted chan struct{} // holds one token while the leader is to be asked for a comparison
 
 	mu        sync.Mutex    // guards the rest
@@ -62,7 +62,7 @@ type Replica struct {
 // NewReplica returns the Replica of the state in dir. It wants a comparison, because its machine
 // has just started.
 func NewReplica(self honeyant.NodeID, host Host, fs vfs.FS, dir string, log *slog.Logger) *Replica {
-	r := &Replica{self: self, host: host, log: log, file: standingFile{fs, dir}, wanted: make(chan struct{}, 1), marked: make(chan struct{})}
+	r := &Replica{self: self, host: host, log: log, file: replicaStateFile{fs, dir}, wanted: make(chan struct{}, 1), marked: make(chan struct{})}
 	known, err := r.file.load()
 	if err != nil {
 		log.Warn("cannot read what is known about this machine's metadata, so it has no say in the next comparison", "error", err)

@@ -26,17 +26,17 @@ type stream struct {
 	rpc.Conn
 	hub         *Hub
 	far         honeyant.NodeID // whom this node has dialled; 0 if it was dialled, or relays
-	heard, sent moment
+	heard, sent atomicTime
 }
 
-// moment is a time that can be set while it is read.
-type moment struct {
+// atomicTime is a time that can be set while it is read.
+type atomicTime struct {
 	start time.Time
 	after atomic.Int64
 }
 
-func (m *moment) set()               { m.after.Store(int64(time.Since(m.start))) }
-func (m *moment) age() time.Duration { return time.Since(m.start) - time.Duration(m.after.Load()) }
+func (m *atomicTime) set()               { m.after.Store(int64(time.Since(m.start))) }
+func (m *atomicTime) age() time.Duration { return time.Since(m.start) - time.Duration(m.after.Load()) }
 
 func (h *Hub) newStream(conn rpc.Conn, far honeyant.NodeID) *stream {
 	s := &stream{Conn: conn, hub: h, far: far}

@@ -49,7 +49,7 @@ func appRestart(o *options) *cobra.Command {
 }
 
 func appRollback(o *options) *cobra.Command {
-	var way deploy.Way
+	var way deploy.RollbackTarget
 	var trial time.Duration
 	var moment momentFlags
 	c := &cobra.Command{

@@ -65,7 +65,7 @@ func appJobAdd(o *options) *cobra.Command {
 				return command.Usagef("write: honeyant app job add NAME JOB --schedule '0 3 * * *' -- COMMAND")
 			}
 			j.Command = args[2:]
-			j.ID, err = jobID(args)
+			j.JobID, err = jobID(args)
 			if err != nil {
 				return err
 			}
@@ -104,7 +104,7 @@ func addJob(ctx context.Context, o *options, j spec.Job) error {
 	for _, t := range next {
 		fmt.Println("  " + t.In(when.Zone()).Format("Mon 2006-01-02 15:04 MST"))
 	}
-	fmt.Println(adviceOnJob(ctx, colony, j.ID))
+	fmt.Println(adviceOnJob(ctx, colony, j.JobID))
 	return nil
 }
 

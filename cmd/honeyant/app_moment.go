@@ -32,7 +32,7 @@ func (f *momentFlags) add(c *cobra.Command) {
 }
 
 // apply completes the way of a rollback.
-func (f *momentFlags) apply(o *options, given func(flag string) bool, way *deploy.Way) error {
+func (f *momentFlags) apply(o *options, given func(flag string) bool, way *deploy.RollbackTarget) error {
 	way.Confirm = func(plan []string) error { return confirmLines(plan, f.yes) }
 	way.MayEmpty = f.mayEmpty
 	switch {

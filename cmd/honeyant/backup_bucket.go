@@ -89,7 +89,7 @@ func (f *fromFlags) find(ctx context.Context, o *options, s daemon.Search) ([]ap
 		return findBackups(ctx, o, s, daemon.FindBackups)
 	}
 	f.transient = true
-	source, err := f.openWith(ctx, o, buckets.Survey)
+	source, err := f.openWith(ctx, o, buckets.Scan)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func (f *fromFlags) restore(ctx context.Context, o *options, flags *placeFlags, 
 		return err
 	}
 	var done api.BackupFound
-	restore := func(place daemon.Place) (err error) {
+	restore := func(place daemon.NodeOptions) (err error) {
 		done, err = console.Locally(ctx, o.console(), func(ctx context.Context) (api.BackupFound, error) {
 			return daemon.RestoreFromBucket(ctx, place, source, newest)
 		})

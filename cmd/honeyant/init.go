@@ -38,8 +38,8 @@ func (p *placeFlags) add(c *cobra.Command) {
 	f.StringVar(&p.memory, "memory", "", "memory cap, such as 96MiB (default: 20 % of RAM, at least 96 MiB)")
 }
 
-func (p *placeFlags) place(dir string) (daemon.Place, error) {
-	place := daemon.Place{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone, KeyFile: p.keyFile}
+func (p *placeFlags) place(dir string) (daemon.NodeOptions, error) {
+	place := daemon.NodeOptions{Dir: dir, Name: p.name, Listen: p.listen, Advertise: p.advertise, Zone: p.zone, KeyFile: p.keyFile}
 	if err := diskspace.RefuseEphemeral(dir); err != nil {
 		return place, command.Usage(err)
 	}

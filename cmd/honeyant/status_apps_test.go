@@ -16,7 +16,7 @@ import (
 func sampleApps(tail string) availability.Overview {
 	now := time.Now()
 	job := func(name, schedule string, last spec.JobRun) spec.JobStatus {
-		return spec.JobStatus{ID: spec.JobID{App: "shop", Name: name}, Schedule: schedule, Next: now.Add(time.Hour), Past: []spec.JobRun{last}}
+		return spec.JobStatus{JobID: spec.JobID{App: "shop", Name: name}, Schedule: schedule, Next: now.Add(time.Hour), Past: []spec.JobRun{last}}
 	}
 	verdicts := map[string]*availability.Verdict{
 		"wiki": {State: availability.Down, Text: "It is down, because its database does not work."},
@@ -32,7 +32,7 @@ func sampleApps(tail string) availability.Overview {
 				job("mail", "*/5 * * * *", spec.JobRun{Result: spec.RunOK, Began: now, Machine: "web"})}},
 		{Name: "blog", Kind: spec.PHPApp, State: availability.Served, Live: 2, Sites: []string{"example.org", "www.example.org"}, Machines: []string{"web", "mail"},
 			Releases: []availability.ReleaseOverview{{Number: 2, Time: now, Note: "2 files changed"}},
-			Jobs:     []spec.JobStatus{{ID: spec.JobID{App: "blog", Name: "cron"}, Schedule: "@hourly", Running: &spec.JobRun{Began: now, Machine: "mail"}}}},
+			Jobs:     []spec.JobStatus{{JobID: spec.JobID{App: "blog", Name: "cron"}, Schedule: "@hourly", Running: &spec.JobRun{Began: now, Machine: "mail"}}}},
 	}}
 }
 

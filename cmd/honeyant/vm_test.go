@@ -188,7 +188,7 @@ func TestAVMJoinsAndLeaves(t *testing.T) {
 	dir := alone(t)
 	t.Setenv("HOME", dir)
 	here, there := socket.FreeAddressFor(t, "127.0.0.1"), socket.FreeAddressFor(t, "127.0.0.1")
-	if _, err := daemon.Init(t.Context(), daemon.Place{Dir: dir, Name: "first", Listen: here, Capacity: 64 << 20}); err != nil {
+	if _, err := daemon.Init(t.Context(), daemon.NodeOptions{Dir: dir, Name: "first", Listen: here, Capacity: 64 << 20}); err != nil {
 		t.Fatal(err)
 	}
 	n, err := daemon.Open(t.Context(), dir, daemon.Options{})

@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant/capacity/history"
 )
 
-// PriceBook knows what machines cost, as far as their plans can be recognised. For one goroutine.
-type PriceBook struct {
+// PriceTable knows what machines cost, as far as their plans can be recognised. For one goroutine.
+type PriceTable struct {
 	Dir string // the node's directory
 
 	table *advice.Table
@@ -36,7 +36,7 @@ func LoadPrices(dir string) *advice.Table {
 
 // Plans returns the plan of each machine: the one that a measurement names (honeyant bench --plan),
 // or that its cloud tells.
-func (b *PriceBook) Plans(facts map[honeyant.NodeID]*Facts) (map[honeyant.NodeID]Plan, advice.Rates) {
+func (b *PriceTable) Plans(facts map[honeyant.NodeID]*Facts) (map[honeyant.NodeID]Plan, advice.Rates) {
 	if time.Since(b.read) >= booksEvery || b.table == nil {
 		b.read, b.table = time.Now(), LoadPrices(b.Dir)
 		b.readRuns(filepath.Join(b.Dir, "bench"))
@@ -56,7 +56,7 @@ func (b *PriceBook) Plans(facts map[honeyant.NodeID]*Facts) (map[honeyant.NodeID
 
 // readRuns finds in the history of measurements which plan each machine was said to have, if there
 // is anything new in it.
-func (b *PriceBook) readRuns(dir string) {
+func (b *PriceTable) readRuns(dir string) {
 	var size int64
 	files, _ := os.ReadDir(dir) // none yet: nothing was measured
 	for _, f := range files {

@@ -12,7 +12,7 @@ import (
 // What a person said when he measured goes before what the cloud tells; what neither names has no
 // price.
 func TestPlansAreRecognised(t *testing.T) {
-	book := alerts.PriceBook{Dir: t.TempDir()}
+	book := alerts.PriceTable{Dir: t.TempDir()}
 	run := *history.Sample()[0]
 	run.Host.Node, run.Host.Cloud, run.Host.Plan = "n2", "", "lightsail/nano"
 	if err := history.Append(t.Context(), filepath.Join(book.Dir, "bench"), &run); err != nil {

@@ -17,7 +17,7 @@ func (v *hostingView) scheduledJobs() {
 	var all []Finding
 	for i := range v.Jobs {
 		if run := v.Jobs[i].Trouble(); run != nil {
-			all = append(all, jobTrouble(v.Jobs[i].ID, run))
+			all = append(all, jobTrouble(v.Jobs[i].JobID, run))
 		}
 	}
 	v.addSome(availability.JobAlert, "job", all)
@@ -43,7 +43,7 @@ func jobTrouble(id spec.JobID, run *spec.JobRun) Finding {
 
 // isJobGone reports whether a job was removed, or rests.
 func (v *hostingView) isJobGone(name string) bool {
-	return !slices.ContainsFunc(v.Jobs, func(j spec.JobStatus) bool { return j.ID.String() == name && !j.Rests })
+	return !slices.ContainsFunc(v.Jobs, func(j spec.JobStatus) bool { return j.JobID.String() == name && !j.Rests })
 }
 
 // nameApplication adds to the finding of a site whose it is.

@@ -22,7 +22,7 @@ func findingOf(s *alerts.Snapshot, key string, standing ...string) (f alerts.Fin
 func TestAJobsAlertNamesTheNextStepAndEndsWithAGoodRun(t *testing.T) {
 	const key = "job/shop/mail"
 	now := time.Now()
-	s := &alerts.Snapshot{Now: now, Jobs: []spec.JobStatus{{ID: spec.JobID{App: "shop", Name: "mail"}}}}
+	s := &alerts.Snapshot{Now: now, Jobs: []spec.JobStatus{{JobID: spec.JobID{App: "shop", Name: "mail"}}}}
 	job := &s.Jobs[0]
 	for result, want := range map[spec.RunResult]string{spec.RunFailed: "honeyant app logs shop", spec.RunMissed: "Install it.", spec.RunLost: "lost a run"} {
 		job.Past = []spec.JobRun{{Result: spec.RunStopped}, {Result: result, Due: now, Why: spec.Problem{Text: "Why.", Do: "Install it."}}}

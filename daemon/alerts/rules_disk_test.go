@@ -9,7 +9,7 @@ import (
 
 func TestAFullColonyNamesItsTrash(t *testing.T) {
 	for trash, want := range map[int64]bool{0: false, 1 << 20: false, 900 << 20: true} {
-		room := alerts.Room{Known: true, Capacity: 1 << 30, Available: 1 << 20, Open: 3, Trash: trash}
+		room := alerts.FreeSpace{Known: true, Capacity: 1 << 30, Available: 1 << 20, Open: 3, Trash: trash}
 		named := false
 		for _, f := range alerts.Judge(&alerts.Snapshot{Room: room}, &alerts.Settings{}, nil) {
 			named = named || f.Key == "disks/all" && strings.Contains(f.Do, "honeyant trash empty")

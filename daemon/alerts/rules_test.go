@@ -83,14 +83,14 @@ func TestJudge(t *testing.T) {
 			says: "The disk of n1 (ada) is 92 % full.\n7.5 GiB are left. At the pace of the last 5 hours it is full in 2 hours, on 11 December at 14:00."},
 		{name: "a full disk", want: "disk/n1 3", change: func(s *snapshot, _ *settings) { s.Machines[0].Habits.Disk = filled(99, 0, 0) }},
 		{name: "no room at all", want: "disks/all 4", says: "The colony is full.", change: func(s *snapshot, _ *settings) {
-			s.Room = alerts.Room{Known: true, Capacity: 40 * gb, Open: 3, Roomy: 0, Copies: 2}
+			s.Room = alerts.FreeSpace{Known: true, Capacity: 40 * gb, Open: 3, Roomy: 0, Copies: 2}
 		}},
 		{name: "hardly any room, which a store has told of before", standing: []string{"store/n1"}, want: "store/n1 keep, disks/all 2", says: "1.0 GiB of 37 GiB are left.", change: func(s *snapshot, _ *settings) {
-			s.Room = alerts.Room{Known: true, Capacity: 40 * gb, Available: 1 << 30, Open: 3, Roomy: 3, Copies: 2}
+			s.Room = alerts.FreeSpace{Known: true, Capacity: 40 * gb, Available: 1 << 30, Open: 3, Roomy: 3, Copies: 2}
 			s.Machines[0].Habits.Store = filled(97, 0, 0)
 		}},
 		{name: "soon fewer copies", want: "copies/soon shown", says: "Only 1 machine has room.", change: func(s *snapshot, _ *settings) {
-			s.Room = alerts.Room{Known: true, Capacity: 40 * gb, Available: 20 * gb, Open: 3, Roomy: 1, Copies: 2, Uneven: true}
+			s.Room = alerts.FreeSpace{Known: true, Capacity: 40 * gb, Available: 20 * gb, Open: 3, Roomy: 1, Copies: 2, Uneven: true}
 		}},
 		{name: "a directory is full", want: "room/photos 0, copies/ shown", says: "There is no room for more of the files in /photos.", change: func(s *snapshot, _ *settings) {
 			s.Trees = []alerts.Tree{{Path: "/photos", Files: "the files in /photos", Full: true}, {Path: "/", Files: "all other files", Warning: "There is one copy only."}}

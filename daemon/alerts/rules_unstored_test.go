@@ -48,7 +48,9 @@ func TestWhatWaitsIsNamedWithItsReason(t *testing.T) {
 		"a tree lacks room": {func(s *alerts.Snapshot) {
 			s.Trees = []alerts.Tree{{Path: "/strict", Files: "the files in /strict", Full: true, Open: 3, Needed: 3}}
 		}, []string{"are full"}, []string{"Too few"}},
-		"the root lacks a machine": {func(s *alerts.Snapshot) { s.Room = alerts.Room{Known: true, Capacity: 1 << 30, Open: 2, Needed: 3} },
+		"the root lacks a machine": {func(s *alerts.Snapshot) {
+			s.Room = alerts.FreeSpace{Known: true, Capacity: 1 << 30, Open: 2, Needed: 3}
+		},
 			[]string{"Too few machines"}, []string{"full", "Delete"}},
 		"a mapped file": {func(s *alerts.Snapshot) {
 			s.Mapped = []alerts.MappedFile{{Path: "/db/lock.mdb", Machines: []honeyant.NodeID{2, 3}}}

@@ -26,7 +26,7 @@ type Snapshot struct {
 	Weakest   Path
 	Backup    Backup
 	Drill     Drill
-	Room      Room
+	Room      FreeSpace
 	Losses    []Recorded
 	Buckets   []Bucket
 	Far       []Far
@@ -105,8 +105,8 @@ type Chunks struct {
 	Pending uint64 // copies to be made
 }
 
-// Room is the room for new files that have no policy of their own.
-type Room struct {
+// FreeSpace is what is left for new files that have no policy of their own.
+type FreeSpace struct {
 	Known         bool
 	Capacity      int64 // as df tells it: each file counted once
 	Available     int64

@@ -29,15 +29,15 @@ const (
 	volume = honeyant.MainVolume
 )
 
-// place is where a link is, or is to be.
-type place struct {
+// linkLocation is where a link is, or is to be.
+type linkLocation struct {
 	parent, ino honeyant.Ino // ino is 0 if the name is free
 	name        string
 }
 
 // find resolves a clean path that begins at the volume's root.
-func (t *LinkTable) find(ctx context.Context, at string) (place, error) {
-	p := place{ino: honeyant.RootIno}
+func (t *LinkTable) find(ctx context.Context, at string) (linkLocation, error) {
+	p := linkLocation{ino: honeyant.RootIno}
 	for name := range strings.FieldsFuncSeq(at, func(r rune) bool { return r == '/' }) {
 		switch {
 		case p.ino == 0:
@@ -45,7 +45,7 @@ func (t *LinkTable) find(ctx context.Context, at string) (place, error) {
 		case meta.ShowsBucket(p.ino) || p.ino.InSnapshot() || p.ino == honeyant.RootIno && (name == honeyant.SnapshotDir || name == honeyant.TrashDir):
 			return p, honeyant.E(linkOp, honeyant.ReadOnly, at, errors.New("it is inside a linked bucket, a snapshot or the trash"))
 		}
-		p = place{parent: p.ino, name: name}
+		p = linkLocation{parent: p.ino, name: name}
 		r, err := meta.Do(ctx, t.Meta, &meta.Lookup{Volume: volume, Parent: p.parent, Name: name})
 		if err == nil {
 			p.ino = r.Attr.Ino
@@ -110,7 +110,7 @@ func (t *LinkTable) try(ctx context.Context, r linkRecord) error {
 	return err
 }
 
-func (t *LinkTable) makeRoot(ctx context.Context, p *place, l bucket.Location) error {
+func (t *LinkTable) makeRoot(ctx context.Context, p *linkLocation, l bucket.Location) error {
 	if p.ino == 0 {
 		made, err := meta.Do(ctx, t.Meta, &meta.Make{Volume: volume, Parent: p.parent, Name: p.name,
 			Mode: honeyant.ModeDir | 0o755, UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), LinkRoot: true})
@@ -126,7 +126,7 @@ func (t *LinkTable) makeRoot(ctx context.Context, p *place, l bucket.Location) e
 	return err
 }
 
-func (t *LinkTable) removeRoot(ctx context.Context, p place) error {
+func (t *LinkTable) removeRoot(ctx context.Context, p linkLocation) error {
 	_, err := meta.Do(ctx, t.Meta, &meta.Unlink{Volume: volume, Parent: p.ino, Name: linkMarker, Discard: true})
 	if err == nil || errors.Is(err, honeyant.NotExist) {
 		_, err = meta.Do(ctx, t.Meta, &meta.Rmdir{Volume: volume, Parent: p.parent, Name: p.name})

@@ -50,7 +50,7 @@ type Recovery struct {
 	ReadOnly    error           // after Claim: why the restored colony only reads the bucket
 	PassedOver  error           // what a newer backup than the chosen one lacks of its file data
 
-	Selectors map[*backup.Found]retention.Selector // see Survey
+	Selectors map[*backup.Found]retention.Selector // see Scan
 
 	client  *bucket.Client
 	marker  marker

@@ -26,9 +26,9 @@ const (
 	markersTried = 32
 )
 
-// Survey is Recover for a list of the backups. Without s.At, it finds those of a locked or wiped
+// Scan is Recover for a list of the backups. Without s.At, it finds those of a locked or wiped
 // bucket in its versions, and sets Selectors. Such a Recovery must not be restored from.
-func Survey(ctx context.Context, s Source) (*Recovery, error) {
+func Scan(ctx context.Context, s Source) (*Recovery, error) {
 	if !s.At.IsZero() {
 		return Recover(ctx, s)
 	}

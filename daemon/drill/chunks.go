@@ -25,17 +25,17 @@ const (
 	maxMoves    = 4   // of one chunk while it is sought
 )
 
-// fate is what a restore would find of a chunk.
-type fate byte
+// chunkOutcome is what a restore would find of a chunk.
+type chunkOutcome byte
 
 const (
-	found     fate = iota
-	uncovered      // no policy sends it to the source
-	pending        // it has not arrived, or the backup is older than the policy
-	unchecked      // only a silent store may have it
-	released       // it is gone, and a person has given it up or changed its policy
-	dead           // no file uses it any more, or it has moved to a store that the backup lacks
-	missing        // it is gone, and should be there
+	found     chunkOutcome = iota
+	uncovered              // no policy sends it to the source
+	pending                // it has not arrived, or the backup is older than the policy
+	unchecked              // only a silent store may have it
+	released               // it is gone, and a person has given it up or changed its policy
+	dead                   // no file uses it any more, or it has moved to a store that the backup lacks
+	missing                // it is gone, and should be there
 	fates
 )
 
@@ -49,7 +49,7 @@ type sought struct {
 	now    *meta.ChunkInfo    // nil: the colony has forgotten it
 	listed []honeyant.Replica // objects that the listings of the buckets have shown
 	read   bool
-	fate   fate
+	fate   chunkOutcome
 }
 
 func (s *sought) inUse() bool { return s.now != nil && s.now.Count > 0 }
@@ -216,7 +216,7 @@ func (c *check) candidates(m *honeyant.Map, s *sought) []honeyant.Replica {
 
 // find looks for one sound copy. The chunk may move or die meanwhile, so it gives up only when the
 // leader knows of no copy that it has not tried.
-func (c *check) find(ctx context.Context, s *sought) (fate, error) {
+func (c *check) find(ctx context.Context, s *sought) (chunkOutcome, error) {
 	var tried []honeyant.Replica
 	silent, strayed := false, false
 	for round := range maxMoves {
@@ -244,7 +244,7 @@ func (c *check) find(ctx context.Context, s *sought) (fate, error) {
 
 // absent tells why no copy was found. strayed: there is one in a store that is newer than the
 // backup.
-func (c *check) absent(s *sought, silent, strayed bool) fate {
+func (c *check) absent(s *sought, silent, strayed bool) chunkOutcome {
 	there := func(r record.ReplicaInfo) bool { return r.Store == c.place.Bucket }
 	switch {
 	case silent:

@@ -39,11 +39,11 @@ const (
 
 	StockMethod endpoint.Method[StockRequest, StockReply] = "stock"
 
-	trashCarryMethod        endpoint.Method[doorRequest, bool]                   = "trash.carry"
-	trashDeletionsMethod    endpoint.Method[doorRequest, doorListing]            = "trash.deletions"
+	trashCarryMethod        endpoint.Method[gatewayRequest, bool]                = "trash.carry"
+	trashDeletionsMethod    endpoint.Method[gatewayRequest, gatewayListing]      = "trash.deletions"
 	TrashEmptyMethod        endpoint.Method[TrashRequest, TrashReply]            = "trash.empty"
 	TrashEmptyStartMethod   endpoint.Method[TrashJobRequest, TrashJob]           = "trash.empty.start"
-	trashForgetMethod       endpoint.Method[doorRequest, endpoint.None]          = "trash.forget"
+	trashForgetMethod       endpoint.Method[gatewayRequest, endpoint.None]       = "trash.forget"
 	TrashHistoryMethod      endpoint.Method[record.TrashQuery, record.TrashPage] = "trash.history"
 	trashListMethod         endpoint.Method[trashRequest, trash.Listing]         = "trash.list"
 	TrashLsMethod           endpoint.Method[TrashRequest, TrashReply]            = "trash.ls"
@@ -54,7 +54,7 @@ const (
 	TrashRetentionMethod    endpoint.Method[record.TrashQuery, time.Duration]    = "trash.retention"
 	trashStartMethod        endpoint.Method[trashJobRequest, api.Job]            = "trash.start"
 	TrashUndeleteMethod     endpoint.Method[UndeleteRequest, trash.Restored]     = "trash.undelete"
-	trashUndoMethod         endpoint.Method[doorRequest, trash.Restored]         = "trash.undo"
+	trashUndoMethod         endpoint.Method[gatewayRequest, trash.Restored]      = "trash.undo"
 
 	WorkerPaceMethod   endpoint.Method[WorkerRequest, endpoint.None] = "worker.pace"
 	WorkerPauseMethod  endpoint.Method[WorkerRequest, endpoint.None] = "worker.pause"

@@ -234,10 +234,10 @@ func (p *picture) space() api.ByteStatus {
 	return s
 }
 
-func (p *picture) roomFor(t *tree) alerts.Room {
+func (p *picture) roomFor(t *tree) alerts.FreeSpace {
 	capacity, available := roomLeft(p.reserve.Hide(p.m), t.policy) // with the bucket: it takes what the machines cannot
 	all, left := placement.Usable(p.m, t.Copies)                   // with all copies
-	return alerts.Room{Known: true, Capacity: capacity, Available: available, Trash: p.room.Trash, Open: len(t.Open), Needed: t.needed(), Roomy: t.roomy, Copies: t.Copies,
+	return alerts.FreeSpace{Known: true, Capacity: capacity, Available: available, Trash: p.room.Trash, Open: len(t.Open), Needed: t.needed(), Roomy: t.roomy, Copies: t.Copies,
 		Reserved: p.reserve.On(), Uneven: len(t.Open) >= t.Copies && left < all/nearlyFull}
 }
 
@@ -312,13 +312,13 @@ func SeeBeneath(path string) string {
 
 // newWatcher returns a watcher for one leadership.
 func (h *healthReporter) newWatcher() *alerts.Watcher {
-	prices := &alerts.PriceBook{Dir: h.dir}
+	prices := &alerts.PriceTable{Dir: h.dir}
 	look := func(ctx context.Context) (*alerts.Snapshot, error) { return h.snapshot(ctx, prices) }
 	return alerts.NewWatcher(alerts.Options{Meta: h.direct, Look: look, Log: h.log, Told: h.events.addAlerts})
 }
 
 // snapshot returns what the alerts are judged by.
-func (h *healthReporter) snapshot(ctx context.Context, prices *alerts.PriceBook) (*alerts.Snapshot, error) {
+func (h *healthReporter) snapshot(ctx context.Context, prices *alerts.PriceTable) (*alerts.Snapshot, error) {
 	p, err := h.look(ctx, false)
 	if err != nil {
 		return nil, err

@@ -74,7 +74,7 @@ func (hs *hostingSource) workersOf(ctx context.Context, c *availability.Colony, 
 	states := map[string]registry.Entry{}
 	err = eachStored(ctx, hs.store, c, spec.WorkerStatePrefix+live.App+"/", func(e registry.Entry, _ struct{}) { states[e.Key] = e })
 	for _, w := range workers {
-		all = append(all, spec.JudgeWorker(w.ID, states[w.StateKey()], live, time.Now()))
+		all = append(all, spec.JudgeWorker(w.JobID, states[w.StateKey()], live, time.Now()))
 	}
 	return all, err
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/honeyant/honeyant/meta/acl"
 )
 
-// doorRequest is a request of the gateway as the leader gets it.
-type doorRequest struct {
+// gatewayRequest is a request of the gateway as the leader gets it.
+type gatewayRequest struct {
 	door.Request
 	As *acl.Caller `json:"as,omitempty"`
 }
 
-type doorListing struct {
+type gatewayListing struct {
 	Entries []*trash.Deletion `json:"entries"`
 	More    bool              `json:"more"`
 }
@@ -31,7 +31,7 @@ func (tc *trashCommands) forDoor(name string) api.Method {
 		var root string
 		root, req.Dir, err = tc.paths.within(req.Dir)
 		if err = cmp.Or(err, tc.paths.flushLocal(ctx), tc.access.reach(ctx, path.Join(req.Dir, path.Clean("/"+req.Name)))); err == nil {
-			err = mountedAt(root, tc.ask(ctx, name, doorRequest{req, caller(ctx)}, &reply))
+			err = mountedAt(root, tc.ask(ctx, name, gatewayRequest{req, caller(ctx)}, &reply))
 		}
 		return reply, err
 	})
@@ -41,11 +41,11 @@ func (tc *trashCommands) carry(ctx context.Context, params json.RawMessage) (any
 	return tc.forDoor(string(trashCarryMethod))(ctx, params)
 }
 
-func (lt *leaderTrash) carryDeletions(ctx context.Context, req doorRequest) (more bool, err error) {
+func (lt *leaderTrash) carryDeletions(ctx context.Context, req gatewayRequest) (more bool, err error) {
 	return lt.bin().Carry(ctx, req.Dir)
 }
 
-func (lt *leaderTrash) listDeletions(ctx context.Context, req doorRequest) (r doorListing, err error) {
+func (lt *leaderTrash) listDeletions(ctx context.Context, req gatewayRequest) (r gatewayListing, err error) {
 	list, err := lt.trashFor(req.As).Deletions(ctx, req.Dir, req.Name)
 	filter := strings.ToLower(req.Filter)
 	r.Entries = slices.DeleteFunc(list, func(d *trash.Deletion) bool { return !strings.Contains(strings.ToLower(d.Name), filter) })
@@ -60,10 +60,10 @@ func (lt *leaderTrash) listDeletions(ctx context.Context, req doorRequest) (r do
 	return r, err
 }
 
-func (lt *leaderTrash) undoDeletion(ctx context.Context, req doorRequest) (trash.Restored, error) {
+func (lt *leaderTrash) undoDeletion(ctx context.Context, req gatewayRequest) (trash.Restored, error) {
 	return lt.trashFor(req.As).Undo(ctx, req.Dir, req.ID, req.Name)
 }
 
-func (lt *leaderTrash) purgeDeletion(ctx context.Context, req doorRequest) (api.None, error) {
+func (lt *leaderTrash) purgeDeletion(ctx context.Context, req gatewayRequest) (api.None, error) {
 	return api.None{}, lt.trashFor(req.As).Purge(ctx, req.Dir, req.ID)
 }

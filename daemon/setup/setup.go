@@ -36,19 +36,19 @@ type Setup struct {
 	Omitted []string          `json:"omitted,omitempty"` // too large, or unreadable
 }
 
-// Places are the directories that a machine has those files in.
-type Places struct{ Node, Gateway, Units string }
+// Dirs are the directories that a machine has those files in.
+type Dirs struct{ Node, Gateway, Units string }
 
 // PlacesOf returns the usual places, for the node in dir.
-func PlacesOf(dir string) Places {
-	return Places{Node: dir, Gateway: filepath.Dir(dist.GatewayConfig), Units: "/etc/systemd/system"}
+func PlacesOf(dir string) Dirs {
+	return Dirs{Node: dir, Gateway: filepath.Dir(dist.GatewayConfig), Units: "/etc/systemd/system"}
 }
 
 // maxBytes bounds the files of a Setup together, before compression.
 const maxBytes = 512 << 10
 
 // Gather reads a machine's files. The result is empty if the machine serves nothing.
-func Gather(p Places) (s Setup) {
+func Gather(p Dirs) (s Setup) {
 	s.Files = map[string][]byte{}
 	s.add(Exports, p.Node)
 	for _, name := range []string{Sites, Caddyfile, Users} {

@@ -43,7 +43,7 @@ func TestAMachinesFilesAreKept(t *testing.T) {
 	}
 	leader.puts = 0
 	safe := &Safe{Leader: leader, Map: func() *honeyant.Map { return &honeyant.Map{} }, Caller: func(context.Context) honeyant.NodeID { return 1 }}
-	o := Options{Self: 1, Places: Places{dir, dir, dir}, Meta: leader, Log: slog.New(slog.DiscardHandler),
+	o := Options{Self: 1, Places: Dirs{dir, dir, dir}, Meta: leader, Log: slog.New(slog.DiscardHandler),
 		Ask: func(ctx context.Context, method string, params, result any) (err error) {
 			if method == string(SealMethod) {
 				_, err = safe.Seal(ctx, params.([]byte))

@@ -29,7 +29,7 @@ func Setting(node honeyant.NodeID) string { return "setup." + node.String() }
 // Options are the parts of the node that a Store needs.
 type Options struct {
 	Self   honeyant.NodeID
-	Places Places
+	Places Dirs
 	Meta   meta.Doer                                                          // wherever the leader is
 	Ask    func(ctx context.Context, method string, params, result any) error // runs a leader's command
 	Log    *slog.Logger

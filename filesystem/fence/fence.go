@@ -62,7 +62,7 @@ type Table struct {
 	changes  atomic.Uint64 // numbers the authors
 	families families
 
-	standings standings
+	standings processStates
 	warnings  warnings
 
 	judging sync.RWMutex // held by Lose, so that it misses no descriptor; taken before mu

@@ -30,7 +30,7 @@ func (t *Table) Processes() (list []Process) {
 		return nil
 	}
 	files := t.fencedFiles()
-	t.updateStandings(func(all map[uint32]processState) {
+	t.updateProcessStates(func(all map[uint32]processState) {
 		for id, s := range all {
 			if !s.server && s.dir != nil && readProcess(id) != nil {
 				files[id] = 0

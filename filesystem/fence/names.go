@@ -41,14 +41,14 @@ const whileAlive = math.MaxUint64
 // keepEnded is how long a loser that has ended is remembered. Its bytes may be on their way.
 const keepEnded = time.Hour
 
-// standings are those of all processes. Safe for concurrent use.
-type standings struct {
+// processStates holds the state of each process. Safe for concurrent use.
+type processStates struct {
 	losers atomic.Bool                             // there has been one
 	all    atomic.Pointer[map[uint32]processState] // replaced as a whole
 	mu     sync.Mutex                              // held to replace it, and to use a dir
 }
 
-func (s *standings) load() map[uint32]processState {
+func (s *processStates) load() map[uint32]processState {
 	if all := s.all.Load(); all != nil {
 		return *all
 	}
@@ -58,7 +58,7 @@ func (s *standings) load() map[uint32]processState {
 // LoseNames fences the authors of changes whose names another machine has won. It returns the
 // processes that are fenced, and the files that have newly fenced descriptors. Hold no lock.
 func (t *Table) LoseNames(changes []Authors) (processes []uint32, fenced []honeyant.Ino) {
-	t.updateStandings(func(all map[uint32]processState) {
+	t.updateProcessStates(func(all map[uint32]processState) {
 		now := t.changes.Load()
 		for _, by := range slices.Concat(changes...) {
 			if by.process == nil {
@@ -193,7 +193,7 @@ func (t *Table) BarsChanges(thread uint32) bool {
 	if !t.standings.losers.Load() || !t.NameLost(t.AuthorOf(thread, true)) {
 		return false
 	}
-	t.updateStandings(func(map[uint32]processState) {}) // another process may have that ID by now
+	t.updateProcessStates(func(map[uint32]processState) {}) // another process may have that ID by now
 	return t.NameLost(t.AuthorOf(thread, true))
 }
 
@@ -204,7 +204,7 @@ func (t *Table) Serves(thread uint32) {
 	if p == nil {
 		return
 	}
-	t.updateStandings(func(all map[uint32]processState) {
+	t.updateProcessStates(func(all map[uint32]processState) {
 		dir := all[p.id].dir
 		if dir == nil {
 			dir = p.open()
@@ -215,8 +215,8 @@ func (t *Table) Serves(thread uint32) {
 	})
 }
 
-// updateStandings notes which processes have ended, and then lets change edit the table.
-func (t *Table) updateStandings(change func(map[uint32]processState)) {
+// updateProcessStates notes which processes have ended, and then lets change edit the table.
+func (t *Table) updateProcessStates(change func(map[uint32]processState)) {
 	t.standings.mu.Lock()
 	defer t.standings.mu.Unlock()
 	all := map[uint32]processState{}

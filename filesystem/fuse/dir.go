@@ -15,7 +15,7 @@ import (
 type dir struct {
 	open   *vfs.Dir
 	kept   bool // the kernel may cache the listing
-	places places
+	places dirPositions
 }
 
 // OpenDir opens a directory for listing.

@@ -22,8 +22,8 @@ const (
 	afterDotDot = 2
 )
 
-// place is the position of an entry in a listing.
-type place struct {
+// dirPosition is the position of an entry in a listing.
+type dirPosition struct {
 	offset uint64
 	cookie uint64 // 0 if unknown
 }
@@ -31,33 +31,33 @@ type place struct {
 // groupOf returns a cookie's group. It is never 0, which is reserved for "." and "..".
 func groupOf(cookie uint64) uint64 { return max(cookie>>groupShift, 1) }
 
-func (p place) group() uint64 { return p.offset >> rankBits }
+func (p dirPosition) group() uint64 { return p.offset >> rankBits }
 
 // next returns the place of the entry that follows.
-func (p place) next(cookie uint64) place {
+func (p dirPosition) next(cookie uint64) dirPosition {
 	rank := uint64(1)
 	if groupOf(cookie) == p.group() {
 		rank = min(p.offset&ranks+1, ranks)
 	}
-	return place{groupOf(cookie)<<rankBits | rank, cookie}
+	return dirPosition{groupOf(cookie)<<rankBits | rank, cookie}
 }
 
-// places are the positions that an open directory remembers.
-type places struct {
+// dirPositions are the positions that an open directory remembers.
+type dirPositions struct {
 	mu   sync.Mutex // guards what follows
-	last place
+	last dirPosition
 	tied map[uint64]uint64 // cookies by offset, of groups with several entries
 }
 
 // from returns where to continue after an offset: read after cookie, and skip that many entries of
 // the place's group.
-func (p *places) from(offset uint64) (at place, cookie, skip uint64) {
-	at = place{offset: offset}
+func (p *dirPositions) from(offset uint64) (at dirPosition, cookie, skip uint64) {
+	at = dirPosition{offset: offset}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if offset <= afterDotDot {
-		p.last, p.tied = place{}, nil
-		return place{}, 0, 0
+		p.last, p.tied = dirPosition{}, nil
+		return dirPosition{}, 0, 0
 	}
 	// Prefer tied to last, whose offset counts only the entries that still exist.
 	if cookie, ok := p.tied[offset]; ok {
@@ -74,7 +74,7 @@ func (p *places) from(offset uint64) (at place, cookie, skip uint64) {
 }
 
 // told records the last entry returned.
-func (p *places) told(at place) {
+func (p *dirPositions) told(at dirPosition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if at.cookie != 0 {
@@ -83,7 +83,7 @@ func (p *places) told(at place) {
 }
 
 // tie remembers the cookies of two entries in one group.
-func (p *places) tie(a, b place) {
+func (p *dirPositions) tie(a, b dirPosition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.tied == nil {

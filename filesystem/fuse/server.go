@@ -48,7 +48,7 @@ type server struct {
 	endOnce  sync.Once
 	loops    sync.WaitGroup
 	requests sync.WaitGroup // in progress, except waits for locks
-	locks    lockGate
+	locks    lockRequests
 
 	mu      sync.RWMutex // held while an answer is written
 	leaving bool         // no new request is started

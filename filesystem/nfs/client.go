@@ -39,7 +39,7 @@ type client struct {
 	revoked int // delegations that it has not freed yet
 
 	reclaimed   bool               // it has sent RECLAIM_COMPLETE
-	recorded    holdings           // what its recovery record says
+	recorded    heldKinds          // what its recovery record says
 	lockSession honeyant.SessionID // of the volume when it took its locks
 	moved       atomic.Bool        // it is dropped here, and another node serves it
 }

@@ -18,17 +18,17 @@ import (
 // A plain open excludes nobody, so it needs neither a record nor a grace period. From format
 // level 2 on, the leader keeps the locks themselves and judges each reclaim (package filelock).
 
-type holdings uint32
+type heldKinds uint32
 
 const (
-	holdsLocks holdings = 1 << iota
+	holdsLocks heldKinds = 1 << iota
 	holdsDenials
 )
 
 type record struct {
 	name  uint64
 	node  honeyant.NodeID
-	holds holdings
+	holds heldKinds
 }
 
 const (
@@ -40,11 +40,11 @@ const (
 
 // grace is the time after a start in which clients reclaim their state. Server.mu guards it.
 type grace struct {
-	names   []uint64            // of the clients that had a record at the start
-	awaited map[uint64]holdings // those that have not finished reclaiming
-	allBack chan struct{}       // closed when awaited is empty
-	over    chan struct{}       // closed when what nobody reclaimed is released
-	holds   holdings            // what cannot be granted yet
+	names   []uint64             // of the clients that had a record at the start
+	awaited map[uint64]heldKinds // those that have not finished reclaiming
+	allBack chan struct{}        // closed when awaited is empty
+	over    chan struct{}        // closed when what nobody reclaimed is released
+	holds   heldKinds            // what cannot be granted yet
 }
 
 // updateSetting changes a setting within settingDeadline.
@@ -58,7 +58,7 @@ func (s *Server) updateRecords(ctx context.Context, change func([]record) []reco
 	return s.updateSetting(ctx, recordsSetting, func(value []byte) []byte {
 		var list []record
 		for d := (decoder{value}); len(d.b) >= recordSize; {
-			list = append(list, record{d.uint64(), honeyant.NodeID(d.uint32()), holdings(d.uint32())})
+			list = append(list, record{d.uint64(), honeyant.NodeID(d.uint32()), heldKinds(d.uint32())})
 		}
 		list = change(list)
 		var e encoder
@@ -86,7 +86,7 @@ func (s *Server) forget(ctx context.Context, names ...uint64) (moved bool, err e
 }
 
 // mayHold checks that the client may take or reclaim state of this kind now, and records it.
-func (c *compound) mayHold(what holdings, reclaim bool) error {
+func (c *compound) mayHold(what heldKinds, reclaim bool) error {
 	s, cl := c.s, c.client
 	s.mu.Lock()
 	reclaimed, recorded, blocked := cl.reclaimed, cl.recorded, s.grace.holds&what != 0
@@ -155,7 +155,7 @@ func (c *compound) endReclaims() (again bool) {
 
 func (s *Server) beginGrace(ctx context.Context) error {
 	g := &s.grace
-	*g = grace{awaited: map[uint64]holdings{}, allBack: make(chan struct{}), over: make(chan struct{})}
+	*g = grace{awaited: map[uint64]heldKinds{}, allBack: make(chan struct{}), over: make(chan struct{})}
 	err := s.updateRecords(ctx, func(list []record) []record {
 		for _, r := range list {
 			if r.node == s.o.Node {

@@ -44,7 +44,7 @@ type Options struct {
 	// Mark names the extended attribute of further ones, which a restore keeps. Walls needs it.
 	Mark string
 	// Room tells nightly snapshots when to give way. If it is nil, none are scheduled by default.
-	Room func() (Room, error)
+	Room func() (Space, error)
 	// Level is the format level in force. Default: the newest.
 	Level func() wire.Level
 }

@@ -35,8 +35,8 @@ type nightsRecord struct {
 
 var errNightly = errors.New("nightly needs format level 9; upgrade all machines, then run `honeyant upgrade --finish` (see `honeyant help older-releases`)")
 
-// Room is the space of a colony, in bytes of one copy.
-type Room struct {
+// Space describes a colony's capacity, in bytes of one copy.
+type Space struct {
 	Total, Free   int64 // under the policy with the smallest part free; zero if that is not known
 	MetadataTight bool  // its disk will soon refuse changes
 }
@@ -59,9 +59,9 @@ const (
 	noteEvery = time.Hour
 )
 
-func (r Room) below(percent int64) bool { return r.Free < r.Total/100*percent }
+func (r Space) below(percent int64) bool { return r.Free < r.Total/100*percent }
 
-func (r Room) short() bool { return r.MetadataTight || r.below(shortFree) }
+func (r Space) short() bool { return r.MetadataTight || r.below(shortFree) }
 
 // nights schedules the nightly snapshots, and lets them give way. It is safe for concurrent use.
 type nights struct {

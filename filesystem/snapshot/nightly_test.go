@@ -26,7 +26,7 @@ func withNights(t *testing.T, before func(*rig), test func(r *rig, free *atomic.
 		if before != nil {
 			before(r)
 		}
-		r.room = func() (snapshot.Room, error) { return snapshot.Room{Total: 1e6, Free: free.Load() * 1e4}, nil }
+		r.room = func() (snapshot.Space, error) { return snapshot.Space{Total: 1e6, Free: free.Load() * 1e4}, nil }
 		r.lead(r.c.Leader.Direct())
 		time.Sleep(time.Second)
 		test(r, &free)

@@ -40,7 +40,7 @@ type rig struct {
 	gone   func(*meta.ChunkInfo) bool
 	inUse  func(context.Context, string) bool
 	walls  []string
-	room   func() (snapshot.Room, error)
+	room   func() (snapshot.Space, error)
 }
 
 func (r *rig) now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }

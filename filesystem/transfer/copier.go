@@ -91,7 +91,7 @@ func (c *Copier) Progress() Progress { return c.tally.progress(time.Now()) }
 type end interface {
 	// look tells what path stands for, following a link to a directory, and the mark of a
 	// tree that is being copied there. ok is false if there is nothing.
-	look(ctx context.Context, path string) (l look, err error)
+	look(ctx context.Context, path string) (l pathInfo, err error)
 	source(ctx context.Context, path string) (s source, root Entry, err error)
 	// target opens path, or its directory if path is to be made; root is the path in it.
 	target(ctx context.Context, path string, verify bool) (t target, root string, err error)
@@ -100,8 +100,8 @@ type end interface {
 	close() error
 }
 
-// look is what an end knows of a path.
-type look struct {
+// pathInfo is what an end knows of a path.
+type pathInfo struct {
 	exists bool
 	entry  Entry
 	mark   string // of a tree whose copying is in progress
@@ -201,7 +201,7 @@ func (c *Copier) run(ctx context.Context) error {
 }
 
 // plan opens a source and its target and refuses what can be refused without a change.
-func (c *Copier) plan(ctx context.Context, text string, target Location, there look) (*job, error) {
+func (c *Copier) plan(ctx context.Context, text string, target Location, there pathInfo) (*job, error) {
 	location, err := ParseLocation(text)
 	if err != nil {
 		return nil, err

@@ -21,15 +21,15 @@ type localEnd struct {
 func (*localEnd) way() string  { return "local" }
 func (*localEnd) close() error { return nil }
 
-func (e *localEnd) look(_ context.Context, path string) (look, error) {
+func (e *localEnd) look(_ context.Context, path string) (pathInfo, error) {
 	at, err := os.Lstat(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return look{}, nil
+		return pathInfo{}, nil
 	}
 	if err != nil {
-		return look{}, fault("stat", path, err)
+		return pathInfo{}, fault("stat", path, err)
 	}
-	l := look{exists: true, entry: Entry{Kind: File}}
+	l := pathInfo{exists: true, entry: Entry{Kind: File}}
 	if at.Mode()&os.ModeSymlink != 0 {
 		if to, err := os.Stat(path); err == nil && to.IsDir() {
 			at = to // a link to a directory is a way to it; any other link is replaced

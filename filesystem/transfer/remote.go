@@ -81,12 +81,12 @@ func (l *remoteLink) readable(ctx context.Context, err error) error {
 	return onHost(l.e.host, err)
 }
 
-func (e *remoteEnd) look(ctx context.Context, path string) (look, error) {
+func (e *remoteEnd) look(ctx context.Context, path string) (pathInfo, error) {
 	a, err := e.links[0].call(ctx, callLook, &message{Path: path})
 	if err != nil {
-		return look{}, err
+		return pathInfo{}, err
 	}
-	return look{exists: a.Flag, entry: a.Entry, mark: a.Text}, nil
+	return pathInfo{exists: a.Flag, entry: a.Entry, mark: a.Text}, nil
 }
 
 func (e *remoteEnd) source(ctx context.Context, path string) (source, Entry, error) {

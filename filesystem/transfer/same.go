@@ -11,16 +11,16 @@ import (
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
-// place is where a path of this machine really is: a file system, and the path in it.
+// realPath is where a path of this machine really is: a file system, and the path in it.
 // Bind mounts of one directory have the same place, whatever they are called.
-type place struct {
+type realPath struct {
 	device string // major:minor of the mount
 	path   string // from the root of that file system
 	real   string // the path without symbolic links, for people
 }
 
 // within reports whether p is q or lies below it.
-func (p place) within(q place) bool {
+func (p realPath) within(q realPath) bool {
 	return p.device == q.device && below(p.path, q.path)
 }
 
@@ -29,26 +29,26 @@ func below(path, dir string) bool {
 }
 
 // placeOf finds the place of a path that exists, following symbolic links.
-func placeOf(path string, mounts []proc.Mount) (place, error) {
+func placeOf(path string, mounts []proc.Mount) (realPath, error) {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return place{}, fault("open", path, err)
+		return realPath{}, fault("open", path, err)
 	}
 	defer unix.Close(fd)
 	real, err := os.Readlink(proc.Self.FD(fd))
 	if err != nil {
-		return place{}, fault("resolve", path, err)
+		return realPath{}, fault("resolve", path, err)
 	}
 	id, _, err := proc.Self.MountOf(fd)
 	if err != nil {
-		return place{}, fault("resolve", path, err)
+		return realPath{}, fault("resolve", path, err)
 	}
 	for _, m := range mounts {
 		if m.ID == id && below(real, m.Point) {
-			return place{m.Device(), filepath.Join(m.Root, strings.TrimPrefix(real, m.Point)), real}, nil
+			return realPath{m.Device(), filepath.Join(m.Root, strings.TrimPrefix(real, m.Point)), real}, nil
 		}
 	}
-	return place{}, fault("resolve", path, errors.New("its mount is not in "+proc.MountTable))
+	return realPath{}, fault("resolve", path, errors.New("its mount is not in "+proc.MountTable))
 }
 
 // refuseSame refuses to copy src to dst, both paths of this machine, if dst is src or lies
@@ -80,12 +80,12 @@ func refuseSame(src, dst string) error {
 		if err != nil {
 			return err
 		}
-		dp = place{parent.device, filepath.Join(parent.path, filepath.Base(dst)), filepath.Join(parent.real, filepath.Base(dst))}
+		dp = realPath{parent.device, filepath.Join(parent.path, filepath.Base(dst)), filepath.Join(parent.real, filepath.Base(dst))}
 	}
-	seen := []place{sp} // the source and what is mounted below it
+	seen := []realPath{sp} // the source and what is mounted below it
 	for _, m := range mounts {
 		if m.Point != sp.real && below(m.Point, sp.real) {
-			seen = append(seen, place{m.Device(), m.Root, m.Point})
+			seen = append(seen, realPath{m.Device(), m.Root, m.Point})
 		}
 	}
 	for _, p := range seen {
@@ -101,7 +101,7 @@ func refuseSame(src, dst string) error {
 
 // refuseOver refuses a copy that would write over its own source: the source lies in the
 // target, and has itself an entry that would come to lie where it is.
-func refuseOver(src string, sp, dp place) error {
+func refuseOver(src string, sp, dp realPath) error {
 	if !sp.within(dp) {
 		return nil
 	}

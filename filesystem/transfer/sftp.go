@@ -118,18 +118,18 @@ func entryFromSFTP(name string, info os.FileInfo) Entry {
 	}
 }
 
-func (e *sftpEnd) look(_ context.Context, p string) (look, error) {
+func (e *sftpEnd) look(_ context.Context, p string) (pathInfo, error) {
 	info, err := e.client.Lstat(p)
 	if errors.Is(err, os.ErrNotExist) {
-		return look{}, nil
+		return pathInfo{}, nil
 	}
 	if err != nil {
-		return look{}, e.fault("stat", p, err)
+		return pathInfo{}, e.fault("stat", p, err)
 	}
 	if to, err := e.client.Stat(p); err == nil && to.IsDir() {
 		info = to
 	}
-	l := look{exists: true, entry: Entry{Kind: File}}
+	l := pathInfo{exists: true, entry: Entry{Kind: File}}
 	if info.IsDir() {
 		l.entry.Kind = Dir
 		l.mark = e.readMark(p)

@@ -95,7 +95,7 @@ func (c *carrying) late() bool { return !c.until.IsZero() && time.Now().After(c.
 func (c *carrying) survey(ctx context.Context) error {
 	s, err := c.catchUp(ctx)
 	c.daemon, c.room = s.UID, record.TrashUsage{Files: min(s.MaxFiles/hardLimit, leastFiles) / 2, Inline: leastInline / 2}
-	c.index = &finder{Bin: c.Bin, state: s, places: new(places)}
+	c.index = &finder{Bin: c.Bin, state: s, places: new(renameTracker)}
 	c.take(s.Index.Carried)
 	note := func(_ uint64, d *record.Deleted) bool {
 		if carried(d) {

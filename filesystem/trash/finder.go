@@ -24,7 +24,7 @@ type finder struct {
 	Bin
 	state  record.Trash
 	wanted func(path string) bool
-	places *places
+	places *renameTracker
 	all    []item // if there is no index
 	err    error  // the first; nothing is found after it
 }
@@ -36,7 +36,7 @@ func (b Bin) find(ctx context.Context, top string, wanted func(path string) bool
 		return nil, err
 	}
 	f := &finder{Bin: b, state: s, wanted: wanted}
-	f.places = &places{Bin: b, failed: &f.err}
+	f.places = &renameTracker{Bin: b, failed: &f.err}
 	if f.places.findMoves(top, s.Index.On); !s.Index.On {
 		f.fail(b.scan(record.TabDeleted, func(id uint64, d *record.Deleted) bool {
 			if at := f.places.pathOf(id, d, wanted); wanted(at) && b.shows(d) {

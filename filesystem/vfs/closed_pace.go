@@ -78,13 +78,13 @@ func (cl *closer) inVain(in *inode) bool {
 
 // try closes the bytes if they fit, and starts the writebacks that are due. The files of S3 puts
 // keep their order themselves.
-func (cl *closer) try(in *inode, how closing, since time.Time) (*lane, forecast.Verdict) {
+func (cl *closer) try(in *inode, how closing, since time.Time) (*lane, forecast.Decision) {
 	wr := cl.wr
 	in.mu.Lock()
 	_, uncommitted := in.unflushed()
 	if !uncommitted || in.allLogged() || in.attr.Nlink == 0 || metacache.IsPut(in.name) {
 		in.mu.Unlock()
-		return nil, forecast.Verdict{Fits: true}
+		return nil, forecast.Decision{Fits: true}
 	}
 	l, v := cl.admit(in, how, since)
 	in.mu.Unlock()
@@ -99,11 +99,11 @@ func (cl *closer) try(in *inode, how closing, since time.Time) (*lane, forecast.
 }
 
 // admit marks the bytes as closed if they fit. in.mu is held.
-func (cl *closer) admit(in *inode, how closing, since time.Time) (*lane, forecast.Verdict) {
+func (cl *closer) admit(in *inode, how closing, since time.Time) (*lane, forecast.Decision) {
 	l, c := unclosed(in)
 	if l == nil || how == byRelease || l.failing.Load() {
 		markClosed(in)
-		return nil, forecast.Verdict{Fits: true}
+		return nil, forecast.Decision{Fits: true}
 	}
 	c.Since = since
 	// Each commit of a database would wait for the window. Only shared chunks are worth that.

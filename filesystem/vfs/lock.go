@@ -31,11 +31,11 @@ const (
 // one loses it after 4 s.
 const delegationWait = 6 * time.Second
 
-// delegationDoubt decides whether a call that does not block accepts a conflict.
-type delegationDoubt struct{ since time.Time }
+// delegationRetry decides whether a call that does not block accepts a conflict.
+type delegationRetry struct{ since time.Time }
 
 // waited waits a moment if a conflict may not be real, and reports whether it did.
-func (d *delegationDoubt) waited(ctx context.Context, conflict filelock.Lock, pause time.Duration) bool {
+func (d *delegationRetry) waited(ctx context.Context, conflict filelock.Lock, pause time.Duration) bool {
 	if !meta.IsDelegation(conflict) {
 		return false
 	}
@@ -92,7 +92,7 @@ func (lc *lockCalls) GetLock(ctx context.Context, ino honeyant.Ino, lock fileloc
 	if err == nil && lc.state.LockedOnlyHere(ino) {
 		return !there, conflict, nil
 	}
-	var doubt delegationDoubt
+	var doubt delegationRetry
 	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
 		r, err := ask(ctx, lc.client, name, &meta.GetLock{Volume: lc.o.Volume, Ino: ino, Lock: lock})
 		if err != nil {

@@ -70,7 +70,7 @@ func interrupted(ctx context.Context, err error) error {
 // lockAtOnce returns Conflict if a lock is in the way. Calls that have just been woken ask first.
 func (lc *lockCalls) lockAtOnce(ctx context.Context, ino honeyant.Ino, lock filelock.Lock) error {
 	steady := context.WithoutCancel(ctx) // as in awaitLock
-	var doubt delegationDoubt
+	var doubt delegationRetry
 	for poll := lockPollFirst; ; poll = wait.Next(poll, lockPollFirst, lockPollMost) {
 		call := lc.waiters.Join(ino, lock, false, 0)
 		_ = call.Await(steady, nil) // it neither sleeps nor is interrupted

@@ -92,7 +92,7 @@ func (m *JobMachine) prepare(ctx context.Context, live spec.LiveApp, j *spec.Job
 	}
 	var mark string
 	if live.Service != nil && compose.Parse(m.Mount+live.Service.Path, live.Service.Command) != nil {
-		mark = "HONEYANT_JOB=" + j.ID.String()
+		mark = "HONEYANT_JOB=" + j.JobID.String()
 	}
 	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App, Worker: j.Worker}, Args: j.Command, Container: j.Container, Mark: mark})
 	if err != nil {

@@ -57,7 +57,7 @@ func newWorld(t *testing.T, schedule string) *world {
 	w.person = (&machine{world: w}).colony(nil)
 	w.put("sites/shop", spec.Site{Name: "shop", Release: theRelease})
 	if schedule != "" {
-		w.must(spec.AddJob(t.Context(), w.person, spec.Job{ID: theJob, Schedule: schedule, Command: []string{"true"}}))
+		w.must(spec.AddJob(t.Context(), w.person, spec.Job{JobID: theJob, Schedule: schedule, Command: []string{"true"}}))
 	}
 	for id := range honeyant.NodeID(3) {
 		m := &machine{world: w, id: id + 1}

@@ -128,7 +128,7 @@ func (r *round) run(ctx context.Context) error {
 	for _, e := range defined {
 		var j spec.Job
 		if json.Unmarshal(e.Value, &j) == nil && j.Check() == nil { // status tells of damage
-			err = errors.Join(err, r.consider(ctx, &j, states[j.StateKey()], earlier[j.ID]))
+			err = errors.Join(err, r.consider(ctx, &j, states[j.StateKey()], earlier[j.JobID]))
 		}
 		delete(states, registry.Locks+e.Key)
 	}
@@ -190,7 +190,7 @@ func (r *round) swap(ctx context.Context, old registry.Entry, state *spec.JobSta
 func (r *round) consider(ctx context.Context, j *spec.Job, e registry.Entry, mine nextStart) error {
 	when, err := spec.ParseSchedule(j.Schedule)
 	if err != nil {
-		return noteObstacle(ctx, r.Colony, j.ID, spec.UnreadableSchedule(err))
+		return noteObstacle(ctx, r.Colony, j.JobID, spec.UnreadableSchedule(err))
 	}
 	r.within(when.Next(r.now).Sub(r.now))
 	state := spec.DecodeJobState(e.Value)
@@ -219,7 +219,7 @@ func (r *round) consider(ctx context.Context, j *spec.Job, e registry.Entry, min
 	if !here {
 		return err
 	}
-	return r.take(ctx, j.ID, r.renewed(mine, &state, due, live))
+	return r.take(ctx, j.JobID, r.renewed(mine, &state, due, live))
 }
 
 // renewed returns a new turn if something else is due than at the last look.

@@ -182,7 +182,7 @@ func TestANewJobWaitsForTheRunOfARemovedOne(t *testing.T) {
 		w.until("1h1m")
 		w.with(func() { w.length = time.Second })
 		w.must(spec.RemoveJob(t.Context(), w.person, theJob))
-		w.must(spec.AddJob(t.Context(), w.person, spec.Job{ID: theJob, Schedule: "* * * * *", Command: []string{"true"}}))
+		w.must(spec.AddJob(t.Context(), w.person, spec.Job{JobID: theJob, Schedule: "* * * * *", Command: []string{"true"}}))
 		w.until("1h2m30s")
 		w.want("01:00 01:02", "stopped ok")
 		w.with(func() { w.length = time.Hour })

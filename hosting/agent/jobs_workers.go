@@ -163,7 +163,7 @@ func (k *Workers) look(ctx context.Context, r *round, crews []crew) error {
 			state := spec.DecodeJobState(states[w.StateKey()].Value)
 			delete(states, w.StateKey())
 			if state.Running == nil && !isPaused(c.live) {
-				err = errors.Join(err, k.offer(ctx, r, w.ID, c.live, &state, earlier[w.ID]))
+				err = errors.Join(err, k.offer(ctx, r, w.JobID, c.live, &state, earlier[w.JobID]))
 			}
 		}
 	}

@@ -127,7 +127,7 @@ func (r *JobRunner) prepareWorker(ctx context.Context) (StartJob, error) {
 	r.release = live.Release
 	workers, unread := spec.LoadWorkers(ctx, r.Colony, live.Release)
 	stored, err := r.Colony.Get(ctx, r.Job.StateKey())
-	i := slices.IndexFunc(workers, func(j spec.Job) bool { return j.ID == r.Job })
+	i := slices.IndexFunc(workers, func(j spec.Job) bool { return j.JobID == r.Job })
 	if i < 0 || err != nil {
 		return nil, errors.Join(unread, err)
 	}

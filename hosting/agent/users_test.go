@@ -62,7 +62,7 @@ func runProbe(t *testing.T, m *JobMachine, id spec.JobID) {
 		t.Fatal(err)
 	}
 	defer lock.Close()
-	start, lack := m.prepare(t.Context(), live[id.App], &spec.Job{ID: id, Command: []string{"sh", "-c", isolationtest.Probe}}, lock)
+	start, lack := m.prepare(t.Context(), live[id.App], &spec.Job{JobID: id, Command: []string{"sh", "-c", isolationtest.Probe}}, lock)
 	if lack != nil {
 		t.Fatal(lack.Text)
 	}

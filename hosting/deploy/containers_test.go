@@ -35,7 +35,7 @@ func TestANewProjectIsDisposableButForItsDatabases(t *testing.T) {
 		}
 		r.refuses(project+"version=3", again, "--ignore web:/db")
 		r.says("/db in the container web")
-		if _, err := r.rollback(Way{}); err == nil || !strings.Contains(err.Error(), "--move-in") {
+		if _, err := r.rollback(RollbackTarget{}); err == nil || !strings.Contains(err.Error(), "--move-in") {
 			t.Errorf("a rollback: %v", err)
 		}
 		r.runs(2, "version=2")
@@ -51,7 +51,7 @@ func TestAnOlderProjectKeepsItsPromiseAndCanGoBack(t *testing.T) {
 		r.project("version=2", again)
 		r.editData(writeToLayer)
 		r.refuses(project+"version=3", again, "--disposable")
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.says("/app/logs in the container web", "A copy stays")
 		r.runs(3, "version=1")

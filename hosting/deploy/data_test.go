@@ -40,7 +40,7 @@ func TestWhatGitIgnoredStaysWhenACloneLacksIt(t *testing.T) {
 		r.deploy("index.php=4"+tracked, source.Request{Code: []string{"vendor"}})
 		r.says("Removes  vendor/b")
 		r.runs(5, "vendor/b="+uploads)
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.runs(6, "vendor/b=2"+uploads)
 	})
@@ -76,7 +76,7 @@ func TestDataAreNamedOnce(t *testing.T) {
 		if !r.deploy("index.php=3 up/d=test", again).Repeated {
 			t.Error("other data are a release")
 		}
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.runs(4, "index.php=1 up/a=a up/b=b up/c= later/a=a")
 		r.refuses("index.php=4", source.Request{Code: []string{"up/a"}}, "all of up is data")

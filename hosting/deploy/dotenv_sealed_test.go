@@ -50,7 +50,7 @@ func TestADeployedEnvFileIsInNoFileOfTheColony(t *testing.T) {
 		r.deploy("index.php=2", again)
 		r.changeVariables(map[string]string{"A": "1"})
 		r.readsSealed(long)
-		_, err := r.rollback(Way{To: 1})
+		_, err := r.rollback(RollbackTarget{To: 1})
 		r.ok(err)
 		r.readsSealed("KEY=1")
 		for i := range keptReleases {
@@ -112,7 +112,7 @@ func TestOlderEnvFilesAreSealedAlsoAfterACrash(t *testing.T) {
 			crashed, r.Call = puts > last, r.answer
 			r.ok(r.seal())
 			r.readsSealed("KEY=2")
-			_, err = r.rollback(Way{To: 1})
+			_, err = r.rollback(RollbackTarget{To: 1})
 			r.ok(err)
 			r.readsSealed("KEY=1")
 			r.runs(4, "index.php=1 .env.local=")

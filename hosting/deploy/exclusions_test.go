@@ -51,16 +51,16 @@ func TestARollbackBringsNothingExcludedBack(t *testing.T) {
 		r.deploy("index.php=2 conf=1"+files, again)
 		r.write(r.Mount, "apps/shop/conf=mine")
 		r.deploy("index.php=3 conf=2 .honeyantignore=old"+files, source.Request{Exclude: []string{"a.pdf"}, Changed: source.Replace})
-		r.goesBack(Way{})
+		r.goesBack(RollbackTarget{})
 		r.runs(4, "index.php=2 a.pdf= old/b.pdf= conf=mine")
-		r.goesBack(Way{})
+		r.goesBack(RollbackTarget{})
 		r.runs(5, "index.php=1 a.pdf= old/b.pdf=")
 	})
 	playUpgraded(t, func(r *rig) {
 		const override = ` .gitignore=*.override.* compose.override.yaml={"services":{"web":{"ports":["82:8080"]}}}`
 		r.project(override+" .honeyantignore=!compose.*", source.Request{Port: 82})
 		r.project(override, source.Request{Port: 81})
-		if got := r.goesBack(Way{}).Release.Spec.Port; got != 81 {
+		if got := r.goesBack(RollbackTarget{}).Release.Spec.Port; got != 81 {
 			t.Errorf("its port is %d", got)
 		}
 		r.runs(3, "compose.override.yaml=")
@@ -94,7 +94,7 @@ func TestNoReleaseStartsWithoutItsEnvFile(t *testing.T) {
 		r.deploy("index.php=2 .env=KEY=2", again)
 		target, _ := os.Readlink(r.Mount + "/apps/shop/.env")
 		r.ok(spec.PruneDotEnvs(r.Context(), r.store, "shop", map[string]bool{path.Base(target): true}))
-		if _, err := r.rollback(Way{}); err == nil {
+		if _, err := r.rollback(RollbackTarget{}); err == nil {
 			t.Error("it goes back to a link without a text")
 		}
 		r.readsSealed("KEY=2")

@@ -49,7 +49,7 @@ func TestAFrontPageThatHasWorkedMustGoOnWorking(t *testing.T) {
 		r.deploy("index.html=5", source.Request{Checks: []string{""}})
 		r.expects("new.test", "")
 		r.finds("new.test=works")
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.expects("", "/up")
 	})

@@ -23,11 +23,11 @@ var (
 	programEndings = append([]string{".jar", ".war", ".dll", ".phar", ".pyz", ".wasm"}, codeEndings...)
 )
 
-// fate is what a deploy does with an entry of the directory.
-type fate int
+// entryAction is what a deploy does with an entry of the directory.
+type entryAction int
 
 const (
-	sent fate = iota
+	sent entryAction = iota
 	leftBehind
 	undecided
 )
@@ -108,7 +108,7 @@ func isProgram(e manifest.Entry, words []string) bool {
 	return !e.IsDir() && (isProject || isRunnable && slices.Contains(words, e.Path))
 }
 
-func (s *sorter) fateOf(e manifest.Entry) fate {
+func (s *sorter) fateOf(e manifest.Entry) entryAction {
 	main := spec.MainFileOf(e.Path)
 	switch {
 	case s.local[e.Path]:
@@ -128,7 +128,7 @@ func (s *sorter) fateOf(e manifest.Entry) fate {
 }
 
 // fateOfSetting takes no live file away unasked that may have been written for production.
-func (s *sorter) fateOfSetting(name string) fate {
+func (s *sorter) fateOfSetting(name string) entryAction {
 	switch {
 	case s.patterns.Spells(name), s.roles[name]:
 		return sent

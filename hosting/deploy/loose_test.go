@@ -73,7 +73,7 @@ func TestARollbackLeadsNoProjectBackIntoItsDirectory(t *testing.T) {
 		if got := r.project("code=2", source.Request{AllVariables: &no}); got.Spec.InPlace || got.Spec.AllVariables {
 			t.Fatalf("%+v", got.Spec)
 		}
-		out, err := openShop(r).Rollback(r.Context(), Way{To: 1}, controller.Request{})
+		out, err := openShop(r).Rollback(r.Context(), RollbackTarget{To: 1}, controller.Request{})
 		if err != nil || out.Release.Spec.InPlace || !out.Release.Spec.AllVariables {
 			t.Errorf("%+v, %v", out.Release, err)
 		}

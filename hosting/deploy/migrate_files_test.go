@@ -89,11 +89,11 @@ func TestMigratedDataAreReportedUntilTheyHaveGone(t *testing.T) {
 		m.outcome()
 		m.reports("release 4 has failed", "as they were before", "earlier migration to release 3", wayBack)
 
-		m.goesBack(Way{})
+		m.goesBack(RollbackTarget{})
 		m.reports(wayBack)
-		m.goesBack(Way{Data: true, Before: 4, Databases: m})
+		m.goesBack(RollbackTarget{Data: true, Before: 4, Databases: m})
 		m.reports(wayBack)
-		m.goesBack(Way{Data: true, Before: 3, Databases: m})
+		m.goesBack(RollbackTarget{Data: true, Before: 3, Databases: m})
 		m.reports()
 	})
 }

@@ -36,7 +36,7 @@ func TestDataStayIfANeighbourHasAWayToThem(t *testing.T) {
 			m.absent = []spec.Machine{{Name: "web2", Up: up, Report: spec.Report{Allowed: allowed}}}
 		}
 	}
-	job := spec.Job{ID: spec.JobID{App: "report", Name: "sum"}, Command: []string{"psql", "db://a:secret@b"}}
+	job := spec.Job{JobID: spec.JobID{App: "report", Name: "sum"}, Command: []string{"psql", "db://a:secret@b"}}
 	for i, c := range []struct {
 		arrange func(*migrator)
 		doubt   string

@@ -16,7 +16,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/release"
 )
 
-func (a wayBack) rollBackTo(ctx context.Context, w Way, releases []spec.ReleaseRecord) (Outcome, error) {
+func (a wayBack) rollBackTo(ctx context.Context, w RollbackTarget, releases []spec.ReleaseRecord) (Outcome, error) {
 	find := func() (moment, error) { return a.findMoment(ctx, *w.At) }
 	if w.Far != nil {
 		find = func() (moment, error) { return a.fetchMoment(ctx, w.At.Before, w.Far) }

@@ -70,7 +70,7 @@ func (r *rig) copyTree(from, to string) {
 }
 
 func (r *rig) backTo(name string, answer error) (Outcome, error) {
-	return r.rollback(Way{Data: true, At: &When{Name: name}, Confirm: func(plan []string) error {
+	return r.rollback(RollbackTarget{Data: true, At: &When{Name: name}, Confirm: func(plan []string) error {
 		r.said = strings.Join(plan, "\n")
 		return answer
 	}})
@@ -115,7 +115,7 @@ func TestAnExpiredReleaseComesBackFromItsSnapshot(t *testing.T) {
 			r.says("no longer kept", "command of release 3", conf)
 			r.runs(keptReleases+3, "index.php=old conf=edited")
 			r.deploy("index.php=new", again)
-			_, err = r.rollback(Way{})
+			_, err = r.rollback(RollbackTarget{})
 			r.ok(err)
 			r.runs(keptReleases+5, "index.php=old")
 		})

@@ -53,7 +53,7 @@ func TestRowsThatComeAfterTheCheckLeaveNoRestoreStuck(t *testing.T) {
 func TestARollbackEmptiesTablesOnlyOnRequest(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deployTwice(php)
-		way := Way{Before: 2, Data: true, Databases: &databases{rig: r, lacksRows: true}}
+		way := RollbackTarget{Before: 2, Data: true, Databases: &databases{rig: r, lacksRows: true}}
 		if _, err := r.rollback(way); err == nil || !strings.Contains(err.Error(), "lacks rows") || len(r.events) > 0 {
 			r.Fatal(err, r.events)
 		}

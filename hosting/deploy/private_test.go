@@ -39,7 +39,7 @@ func TestARollbackPublishesNothingThatEitherReleaseHides(t *testing.T) {
 			r.deploy("index.html=1 dump.sql=1", source.Request{Sites: php.Sites, Private: order[0]})
 			r.deploy("index.html=2", source.Request{Private: order[1]})
 			r.hasPrivate(order[1])
-			_, err := r.rollback(Way{})
+			_, err := r.rollback(RollbackTarget{})
 			r.ok(err)
 			r.hasPrivate(source.Hide)
 		})

@@ -126,7 +126,7 @@ func (r *removal) onBelongings(work func(context.Context, *Belongings) error) fu
 // removeJobs waits for their runs, which would write to the directory or the database.
 func (r *removal) removeJobs(ctx context.Context, b *Belongings) error {
 	for _, j := range b.Jobs {
-		if err := spec.RemoveJob(ctx, r.registry(), j.ID); err != nil && !errors.Is(err, honeyant.NotExist) {
+		if err := spec.RemoveJob(ctx, r.registry(), j.JobID); err != nil && !errors.Is(err, honeyant.NotExist) {
 			return err
 		}
 	}

@@ -55,7 +55,7 @@ func TestAPurgeCanBeRepeatedWhereverItIsCutOff(t *testing.T) {
 	for life, ended := 1, false; !ended; life++ {
 		play(t, func(r *rig) {
 			r.deployTwice(php)
-			r.ok(spec.AddJob(r.Context(), r.registry(), spec.Job{ID: spec.JobID{App: "shop", Name: "tick"}, Schedule: "@daily", Command: []string{"true"}}))
+			r.ok(spec.AddJob(r.Context(), r.registry(), spec.Job{JobID: spec.JobID{App: "shop", Name: "tick"}, Schedule: "@daily", Command: []string{"true"}}))
 			r.snapshots = append(r.snapshots, snapshot.Snapshot{Name: "mine", Path: "/apps/shop/uploads"},
 				snapshot.Snapshot{Name: "night", Path: "/"}, snapshot.Snapshot{Name: "app.shop-2.2", Path: "/apps/shop-2"})
 			r.ok(r.store.Put(r.Context(), r.live().Sites[0].Key(), nil))

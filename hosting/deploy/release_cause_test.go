@@ -16,11 +16,11 @@ func TestAReleaseKeepsItsCauseAtEachLevel(t *testing.T) {
 			r.Level = level
 			r.deploy("index.php=1", php)
 			r.deploy("index.php=2", again)
-			r.goesBack(Way{})
+			r.goesBack(RollbackTarget{})
 			r.changeVariables(map[string]string{"KEY": "1"})
 			r.deploy("index.php=1", source.Request{Env: map[string]string{"KEY": "2"}})
 			r.deploy("index.php=3", again)
-			r.goesBack(Way{Data: true})
+			r.goesBack(RollbackTarget{Data: true})
 			for i, want := range []spec.ReleaseCause{
 				{Kind: spec.DeployRelease}, {Kind: spec.DeployRelease}, {Kind: spec.RollbackRelease, BackTo: 1},
 				{Kind: spec.VariablesRelease}, {Kind: spec.VariablesRelease}, {Kind: spec.DeployRelease},

@@ -107,7 +107,7 @@ func TestAStuckPurgeSparesALaterSnapshot(t *testing.T) {
 		}
 		r.refuses("index.php=3", served, "the server is down")
 		r.snapshots = append(r.snapshots, snapshot.Snapshot{Name: "rescue", Path: "/apps/shop", Began: time.Now()})
-		r.ok(spec.AddJob(r.Context(), r.registry(), spec.Job{ID: spec.JobID{App: "shop", Name: "late"}, Schedule: "@daily", Command: []string{"true"}}))
+		r.ok(spec.AddJob(r.Context(), r.registry(), spec.Job{JobID: spec.JobID{App: "shop", Name: "late"}, Schedule: "@daily", Command: []string{"true"}}))
 		r.ok(r.goOnRemoving(immortal, nil))
 		if jobs, _ := r.store.List(r.Context(), registry.Jobs); len(jobs) > 0 {
 			t.Error("the next application of that name gets a job")
@@ -367,7 +367,7 @@ func TestARollbackOfManyHostNamesHasARecord(t *testing.T) {
 		defer a.Close()
 		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 		defer cancel()
-		_, err = a.Rollback(ctx, Way{Data: true, Confirm: agree, Databases: &databases{rig: r}}, controller.Request{})
+		_, err = a.Rollback(ctx, RollbackTarget{Data: true, Confirm: agree, Databases: &databases{rig: r}}, controller.Request{})
 		if !strings.Contains(fmt.Sprint(err), "The colony goes on") {
 			t.Fatal(err)
 		}

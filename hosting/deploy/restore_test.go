@@ -54,7 +54,7 @@ func (r *rig) sendRestore() {
 	r.ok(err)
 	ctx, cancel := context.WithTimeout(r.Context(), time.Second)
 	defer cancel()
-	if _, err := a.Rollback(ctx, Way{Data: true, Confirm: agree}, controller.Request{}); err == nil || !strings.Contains(err.Error(), "The colony goes on") {
+	if _, err := a.Rollback(ctx, RollbackTarget{Data: true, Confirm: agree}, controller.Request{}); err == nil || !strings.Contains(err.Error(), "The colony goes on") {
 		r.Fatal(err)
 	}
 	a.Close()
@@ -152,7 +152,7 @@ func TestFilesAndDatabaseDoNotGoBackWithoutARecord(t *testing.T) {
 	}
 	play(t, func(r *rig) {
 		r.deployTwice(large)
-		_, err := r.rollback(Way{Data: true, Databases: &server{rig: r}})
+		_, err := r.rollback(RollbackTarget{Data: true, Databases: &server{rig: r}})
 		if !errors.Is(err, honeyant.Invalid) || len(r.events) > 0 {
 			t.Errorf("%v after %q", err, r.events)
 		}

@@ -257,7 +257,7 @@ func (r *rig) refuses(files string, request source.Request, why string) {
 	}
 }
 
-func (r *rig) rollback(w Way) (Outcome, error) {
+func (r *rig) rollback(w RollbackTarget) (Outcome, error) {
 	r.Changes.Call = r.Call // a test may have replaced it
 	a, err := r.Open(r.Context(), "shop")
 	r.ok(err)

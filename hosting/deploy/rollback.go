@@ -13,8 +13,8 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 )
 
-// Way is where a rollback leads. Without To, Before or At, it goes one step back.
-type Way struct {
+// RollbackTarget is where a rollback leads. Without To, Before or At, it goes one step back.
+type RollbackTarget struct {
 	To     int // a release
 	Before int // the one that this release has replaced
 	Data   bool
@@ -33,7 +33,7 @@ type Way struct {
 type wayBack struct{ *Application }
 
 // Rollback leaves the sites as they are: their names and logins are no part of the code.
-func (a *Application) Rollback(ctx context.Context, w Way, how controller.Request) (Outcome, error) {
+func (a *Application) Rollback(ctx context.Context, w RollbackTarget, how controller.Request) (Outcome, error) {
 	if err := a.needLive(); err != nil {
 		return Outcome{}, err
 	}

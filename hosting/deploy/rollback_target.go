@@ -70,7 +70,7 @@ func (h history) original(r *spec.ReleaseRecord) (int, error) {
 }
 
 // complete gives a way its To or its Before, if a person has given neither.
-func (w *Way) complete(h history, live *spec.ReleaseRecord) (err error) {
+func (w *RollbackTarget) complete(h history, live *spec.ReleaseRecord) (err error) {
 	switch failed := h.lastFailure(live); {
 	case w.To != 0, w.Before != 0:
 	case !w.Data:
@@ -88,7 +88,7 @@ func (w *Way) complete(h history, live *spec.ReleaseRecord) (err error) {
 }
 
 // find returns the release that is wanted, and the newest one that has replaced it.
-func (w *Way) find(h history, live *spec.ReleaseRecord) (target *spec.ReleaseRecord, undone int, _ error) {
+func (w *RollbackTarget) find(h history, live *spec.ReleaseRecord) (target *spec.ReleaseRecord, undone int, _ error) {
 	if err := w.complete(h, live); err != nil {
 		return nil, 0, err
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/source"
 )
 
-func (r *rig) goesBack(w Way) Outcome {
+func (r *rig) goesBack(w RollbackTarget) Outcome {
 	r.Helper()
 	r.events = nil
 	out, err := r.rollback(w)
@@ -21,7 +21,7 @@ func (r *rig) goesBack(w Way) Outcome {
 	return out
 }
 
-func (r *rig) staysBecause(w Way, why string) {
+func (r *rig) staysBecause(w RollbackTarget, why string) {
 	r.Helper()
 	r.events = nil
 	if _, err := r.rollback(w); !strings.Contains(fmt.Sprint(err), why) || len(r.events) > 0 {
@@ -52,14 +52,14 @@ func TestEachRollbackGoesFurtherBack(t *testing.T) {
 		r.deploy("index.php=1", php)
 		r.deploy("index.php=2", again)
 		r.deploy("index.php=bad", again)
-		r.goesBack(Way{})
+		r.goesBack(RollbackTarget{})
 		r.runs(4, "index.php=2")
 		r.deploy("index.php=worse", again)
-		r.goesBack(Way{})
+		r.goesBack(RollbackTarget{})
 		r.runs(6, "index.php=2")
-		r.goesBack(Way{})
+		r.goesBack(RollbackTarget{})
 		r.runs(7, "index.php=1")
-		r.staysBecause(Way{}, "no way further back")
+		r.staysBecause(RollbackTarget{}, "no way further back")
 	})
 }
 
@@ -67,7 +67,7 @@ func TestDataGoBackOnlyWithConsent(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)
 		r.deploy("index.php=2", again)
-		r.staysBecause(Way{Data: true, Confirm: func(plan []string) error {
+		r.staysBecause(RollbackTarget{Data: true, Confirm: func(plan []string) error {
 			r.said = strings.Join(plan, "\n")
 			return errors.New("not done")
 		}}, "not done")
@@ -82,7 +82,7 @@ func TestThePlanNamesTheDeployBeforeAChangeOfVariables(t *testing.T) {
 		r.deploy("index.php=2", again)
 		r.changeVariables(map[string]string{"KEY": "1"})
 		r.changeVariables(map[string]string{"KEY": "2"})
-		r.staysBecause(Way{Data: true, Confirm: func(plan []string) error {
+		r.staysBecause(RollbackTarget{Data: true, Confirm: func(plan []string) error {
 			r.said = strings.Join(plan, "\n")
 			return errors.New("not done")
 		}}, "not done")
@@ -97,12 +97,12 @@ func TestDataGoBackNoFurtherThanAFailedDeploy(t *testing.T) {
 		r.deploy("index.php=3 broken=", again)
 		saved := r.snapshots
 		r.snapshots = saved[:1] // as if it had failed before its snapshot
-		r.staysBecause(Way{Data: true}, "just before release 3")
+		r.staysBecause(RollbackTarget{Data: true}, "just before release 3")
 		r.snapshots = saved
-		r.goesBack(Way{Data: true})
+		r.goesBack(RollbackTarget{Data: true})
 		r.hasRestored("app.shop.3")
 		r.runs(4, "index.php=2")
-		r.staysBecause(Way{Data: true}, "already taken the data back")
+		r.staysBecause(RollbackTarget{Data: true}, "already taken the data back")
 	})
 }
 
@@ -111,8 +111,8 @@ func TestDataFollowARollbackOfTheCode(t *testing.T) {
 		r.deploy("index.php=1", php)
 		r.deploy("index.php=2", again)
 		r.deploy("index.php=bad", again)
-		r.goesBack(Way{})
-		r.goesBack(Way{Data: true})
+		r.goesBack(RollbackTarget{})
+		r.goesBack(RollbackTarget{Data: true})
 		r.hasRestored("app.shop.3")
 		r.runs(5, "index.php=2")
 	})
@@ -129,14 +129,14 @@ func TestNewVariablesKeepTheWayBackFromTheLastDeploy(t *testing.T) {
 		if len(r.snapshots) != 1+keptMoments {
 			t.Errorf("it keeps %v", r.snapshots)
 		}
-		r.goesBack(Way{Data: true, Before: 3})
+		r.goesBack(RollbackTarget{Data: true, Before: 3})
 		r.hasRestored("app.shop.3")
 		r.runs(2*keptReleases+4, "index.php=1")
 	})
 }
 
 func TestPresentSecretsAndLoginsStayWhenDataReturn(t *testing.T) {
-	for _, w := range []Way{{Data: true, Before: 2}, {Data: true, At: &When{Name: "night"}}} {
+	for _, w := range []RollbackTarget{{Data: true, Before: 2}, {Data: true, At: &When{Name: "night"}}} {
 		play(t, func(r *rig) {
 			r.Level = previousLevel
 			first := php

@@ -171,7 +171,7 @@ func TestFilesThatTheApplicationHasChangedNeedAChoice(t *testing.T) {
 		r.runs(1, "index.php=1 conf=mine")
 		r.deploy("index.php=2 conf=2", source.Request{Changed: source.Replace})
 		r.runs(2, "index.php=2 conf=2")
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.runs(3, "index.php=1 conf=mine")
 		r.deploy("index.php=4 conf=4", source.Request{Changed: source.Keep})
@@ -185,18 +185,18 @@ func TestFilesThatTheApplicationHasChangedNeedAChoice(t *testing.T) {
 func TestRollbackPassesOverFailedReleasesAndKeepsTheSites(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)
-		if _, err := r.rollback(Way{}); err == nil {
+		if _, err := r.rollback(RollbackTarget{}); err == nil {
 			t.Error("the first release has a way back")
 		}
 		r.deploy("index.php=2 broken=", again)
 		r.deploy("index.php=3", source.Request{Name: "shop", Sites: []string{"new.example.org"}})
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.runs(4, "index.php=1")
 		if names := siteNames(r.live()); !slices.Equal(names, []string{"new.example.org", "shop.example.org"}) {
 			t.Errorf("its sites: %q", names)
 		}
-		_, err = r.rollback(Way{To: 3})
+		_, err = r.rollback(RollbackTarget{To: 3})
 		r.ok(err)
 		r.runs(5, "index.php=3")
 	})
@@ -209,7 +209,7 @@ func TestDataGoBackOnlyAfterThePresentOnesAreSaved(t *testing.T) {
 		r.ok(err)
 		r.deploy("index.php=2 broken=", again)
 		r.deploy("index.php=3 broken=", again)
-		way := Way{Before: 2, Data: true, Databases: &databases{rig: r}}
+		way := RollbackTarget{Before: 2, Data: true, Databases: &databases{rig: r}}
 		r.Call = func(ctx context.Context, method string, params, result any) error {
 			if method == "snapshot.restore" {
 				return errors.New("the colony is full")
@@ -249,12 +249,12 @@ func TestATryWithoutASnapshotIsNoWayBack(t *testing.T) {
 				}
 				return r.answer(ctx, method, params, result)
 			}
-			if _, err := r.rollback(Way{Data: true}); err == nil {
+			if _, err := r.rollback(RollbackTarget{Data: true}); err == nil {
 				t.Fatalf("it goes back without %s", failing)
 			}
 		}
 		r.Call = r.answer
-		out, err := r.rollback(Way{Data: true})
+		out, err := r.rollback(RollbackTarget{Data: true})
 		if err != nil || out.CutOff != 4 {
 			t.Errorf("it names %d, but only release 4 has the data from before: %v", out.CutOff, err)
 		}
@@ -273,7 +273,7 @@ func TestALongRestoreOutlastsItsLeader(t *testing.T) {
 			}
 			return r.answer(ctx, method, params, result)
 		}
-		_, err := r.rollback(Way{Data: true})
+		_, err := r.rollback(RollbackTarget{Data: true})
 		r.ok(err)
 		r.runs(3, "index.php=1")
 	})
@@ -294,7 +294,7 @@ func TestALongRestoreOutlastsItsLeaderAlsoAfterAWait(t *testing.T) {
 			}
 			return r.answer(ctx, method, params, result)
 		}
-		_, err := r.rollback(Way{Data: true})
+		_, err := r.rollback(RollbackTarget{Data: true})
 		r.ok(err)
 		r.runs(3, "index.php=1")
 	})
@@ -312,7 +312,7 @@ func TestARestoreThatIsAlwaysLostEnds(t *testing.T) {
 			}
 			return r.answer(ctx, method, params, result)
 		}
-		if _, err := r.rollback(Way{Data: true}); err == nil || lost != maxLost {
+		if _, err := r.rollback(RollbackTarget{Data: true}); err == nil || lost != maxLost {
 			t.Errorf("after %d restores: %v", lost, err)
 		}
 	})
@@ -328,11 +328,11 @@ func TestTheWayJustTakenIsNotNamed(t *testing.T) {
 			}
 			return r.answer(ctx, method, params, result)
 		}
-		if _, err := r.rollback(Way{Data: true}); err == nil {
+		if _, err := r.rollback(RollbackTarget{Data: true}); err == nil {
 			t.Fatal("it goes back without a restore")
 		}
 		r.Call = r.answer
-		out, err := r.rollback(Way{Data: true, Before: 3})
+		out, err := r.rollback(RollbackTarget{Data: true, Before: 3})
 		if err != nil || out.CutOff != 0 {
 			t.Errorf("it names %d: %v", out.CutOff, err)
 		}
@@ -354,7 +354,7 @@ func TestDataGoBackAlsoBesideOtherRestores(t *testing.T) {
 			}
 			return r.answer(ctx, method, params, result)
 		}
-		out, err := r.rollback(Way{Data: true})
+		out, err := r.rollback(RollbackTarget{Data: true})
 		if err != nil || out.CutOff != 0 || len(refusals) > 0 {
 			t.Errorf("%+v, %v, with %v left", out, err, refusals)
 		}
@@ -374,7 +374,7 @@ func TestOldReleasesGoButNeverTheLastGoodOne(t *testing.T) {
 			r.deploy(fmt.Sprint("index.php=x broken=", n), again)
 		}
 		r.deploy("index.php=mended", again)
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.runs(4*keptReleases+2, fmt.Sprint("same=a index.php=", 2*keptReleases-1))
 	})
@@ -415,16 +415,16 @@ func TestDataGoBackOnlyAfterTheJobsHaveStopped(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.php=1", php)
 		r.deploy("index.php=2", again)
-		job := spec.Job{ID: spec.JobID{App: "shop", Name: "mail"}, Schedule: "@daily", Command: []string{"mail"}}
+		job := spec.Job{JobID: spec.JobID{App: "shop", Name: "mail"}, Schedule: "@daily", Command: []string{"mail"}}
 		r.ok(spec.AddJob(r.Context(), registry.Client{Call: r.answer}, job))
-		r.ok(spec.UpdateJobState(r.Context(), r.store, job.ID, func(s *spec.JobState) error {
+		r.ok(spec.UpdateJobState(r.Context(), r.store, job.JobID, func(s *spec.JobState) error {
 			s.Claim(spec.JobRun{ID: "run"})
 			return nil
 		}))
 		r.events = nil
 		var restored sync.WaitGroup
 		var err error
-		restored.Go(func() { _, err = r.rollback(Way{Data: true}) })
+		restored.Go(func() { _, err = r.rollback(RollbackTarget{Data: true}) })
 		defer restored.Wait()
 		time.Sleep(30 * time.Second) // the command waits half of that for a member to begin
 		synctest.Wait()
@@ -461,7 +461,7 @@ func TestARemovedSiteStaysAway(t *testing.T) {
 		r.deploy("api.js=1", source.Request{Sites: php.Sites, Port: 8080, Command: []string{"node", "api.js"}})
 		r.ok(r.store.Put(r.Context(), r.live().Sites[0].Key(), nil))
 		r.deploy("api.js=2", again)
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		if sites := r.live().Sites; len(sites) > 0 {
 			t.Errorf("it is public again: %+v", sites)

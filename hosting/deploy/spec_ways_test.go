@@ -90,7 +90,7 @@ func TestStaticFilesBecomeTheProgramThatTheyAre(t *testing.T) {
 				t.Errorf("%q belongs to %d", name, uid)
 			}
 		}
-		if _, err := r.rollback(Way{To: 2}); err == nil || !strings.Contains(err.Error(), "was static files") {
+		if _, err := r.rollback(RollbackTarget{To: 2}); err == nil || !strings.Contains(err.Error(), "was static files") {
 			t.Errorf("a rollback to static files: %v", err)
 		}
 	})

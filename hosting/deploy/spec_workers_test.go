@@ -40,7 +40,7 @@ func TestWorkersAreRememberedRemovedAndRolledBack(t *testing.T) {
 		r.hasProcesses("php[] map[feed:php feed.php mail:php mail.php]")
 		r.deploy("index.php=2", workers("mail", ""))
 		r.hasProcesses("php[] map[feed:php feed.php]")
-		_, err := r.rollback(Way{})
+		_, err := r.rollback(RollbackTarget{})
 		r.ok(err)
 		r.hasProcesses("php[] map[feed:php feed.php mail:php mail.php]")
 	})

@@ -39,7 +39,7 @@ type plan struct {
 	removes []string // parents first
 	puts    []entry  // the same
 	kept    []string // the application's, in the place of something that is wanted
-	fates   map[string]fate
+	fates   map[string]dirAction
 	seen    sync.Map // of *entry, by path
 
 	data    *data
@@ -47,17 +47,17 @@ type plan struct {
 	dropped []string   // the application's, where a release had something that is not wanted
 }
 
-// fate is what becomes of a directory that has changes below it.
-type fate int
+// dirAction is what becomes of a directory that has changes below it.
+type dirAction int
 
 const (
-	stays   fate = iota
-	vacant       // nothing is below it yet
-	blocked      // the application has something else there
+	stays   dirAction = iota
+	vacant            // nothing is below it yet
+	blocked           // the application has something else there
 )
 
 func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
-	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]fate{}}
+	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]dirAction{}}
 	p.digests = t.Digests
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
 	for _, name := range known.Own {

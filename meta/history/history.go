@@ -62,8 +62,8 @@ func ExtentKey(key []byte, base uint64) []byte { return shift(key, record.SavedD
 // Value returns the saved form of an existing record. An absent record is saved as an empty value.
 func Value(old []byte) []byte { return append([]byte{1}, old...) }
 
-// Past reads the records of a view's members under their original keys.
-type Past struct {
+// MemberReader reads the records of a view's members under their original keys.
+type MemberReader struct {
 	DB   kv.Reader
 	Base uint64
 }
@@ -75,7 +75,7 @@ type row struct {
 }
 
 // saved finds the value that was saved for the view; base is 0 if the key has not changed since.
-func (p Past) saved(key []byte) (r row, err error) {
+func (p MemberReader) saved(key []byte) (r row, err error) {
 	err = p.DB.Scan(Key(key, p.Base), Key(key, math.MaxUint64), func(k, value []byte) bool {
 		r = row{key, bytes.Clone(value), binary.BigEndian.Uint64(k[len(k)-8:])}
 		return false
@@ -84,12 +84,12 @@ func (p Past) saved(key []byte) (r row, err error) {
 }
 
 // Changed reports whether key has changed since the view was created.
-func (p Past) Changed(key []byte) (bool, error) {
+func (p MemberReader) Changed(key []byte) (bool, error) {
 	r, err := p.saved(key)
 	return r.base != 0, err
 }
 
-func (p Past) resolve(r row) (value []byte, ok bool, err error) {
+func (p MemberReader) resolve(r row) (value []byte, ok bool, err error) {
 	switch {
 	case r.base == 0:
 		return r.value, true, nil
@@ -105,7 +105,7 @@ func (p Past) resolve(r row) (value []byte, ok bool, err error) {
 }
 
 // Get implements kv.Reader.
-func (p Past) Get(key []byte) ([]byte, bool, error) {
+func (p MemberReader) Get(key []byte) ([]byte, bool, error) {
 	value, ok, err := p.DB.Get(key)
 	if err != nil {
 		return nil, false, err
@@ -118,12 +118,12 @@ func (p Past) Get(key []byte) ([]byte, bool, error) {
 }
 
 // Scan implements kv.Reader. The range must lie within one table. fn may read from p.
-func (p Past) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
+func (p MemberReader) Scan(lower, upper []byte, fn func(key, value []byte) bool) error {
 	return p.scan(lower, upper, 1, firstPage, fn)
 }
 
 // ScanReverse implements kv.Reader.
-func (p Past) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) error {
+func (p MemberReader) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) error {
 	return p.scan(lower, upper, -1, firstPage, fn)
 }
 
@@ -131,7 +131,7 @@ func (p Past) ScanReverse(lower, upper []byte, fn func(key, value []byte) bool) 
 const firstPage = 4
 
 // scan reads pages that grow from size. fn may keep its arguments.
-func (p Past) scan(lower, upper []byte, direction, size int, fn func(key, value []byte) bool) error {
+func (p MemberReader) scan(lower, upper []byte, direction, size int, fn func(key, value []byte) bool) error {
 	for ; bytes.Compare(lower, upper) < 0; size = min(4*size, 256) {
 		rows, last, err := p.page(lower, upper, direction, size)
 		if err != nil {
@@ -156,7 +156,7 @@ func (p Past) scan(lower, upper []byte, direction, size int, fn func(key, value 
 
 // page merges up to size live records with up to size saved values. last is the key up to which the
 // result is complete, or nil if it covers the whole range.
-func (p Past) page(lower, upper []byte, direction, size int) (rows []row, last []byte, err error) {
+func (p MemberReader) page(lower, upper []byte, direction, size int) (rows []row, last []byte, err error) {
 	scan := p.DB.Scan
 	if direction < 0 {
 		scan = p.DB.ScanReverse

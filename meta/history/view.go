@@ -48,7 +48,7 @@ func Before(db kv.Reader, v honeyant.VolumeID, limit uint64, fits func(*record.V
 // Owns reports whether a number lies in the view's range.
 func (w *View) Owns(id uint64) bool { return id-w.Base < w.Span }
 
-func (w *View) past() Past { return Past{w.db, w.Base} }
+func (w *View) past() MemberReader { return MemberReader{w.db, w.Base} }
 
 // step returns dir's Step on the path from the root to the view's tree, or the zero value.
 func (w *View) step(dir honeyant.Ino) record.Step {

@@ -77,10 +77,10 @@ func (t *orderedTransport) answerAtOnce(call hraft.RPC, answer func(hraft.RPC)) 
 	return true
 }
 
-// termGate keeps a new term waiting while heartbeats of the old one are answered. raft reads the
+// termBarrier keeps a new term waiting while heartbeats of the old one are answered. raft reads the
 // term and then the role. If an election came in between, the heartbeat would depose this node and
 // store its own, older term. The zero value is ready. Safe for concurrent use.
-type termGate struct {
+type termBarrier struct {
 	mu     sync.Mutex    // guards all below
 	term   uint64        // the highest that raft has begun to store
 	inside int           // heartbeats that are being answered
@@ -88,7 +88,7 @@ type termGate struct {
 }
 
 // enter admits a heartbeat unless its term is ending. If it does, call leave.
-func (g *termGate) enter(term uint64) bool {
+func (g *termBarrier) enter(term uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if term < g.term {
@@ -101,7 +101,7 @@ func (g *termGate) enter(term uint64) bool {
 	return true
 }
 
-func (g *termGate) leave() {
+func (g *termBarrier) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.inside--
@@ -112,7 +112,7 @@ func (g *termGate) leave() {
 
 // raise returns when a term may be stored. A heartbeat may store its own term again, and does not
 // wait for that. It waits for nothing but the disk, which the caller needs too.
-func (g *termGate) raise(term uint64) {
+func (g *termBarrier) raise(term uint64) {
 	g.mu.Lock()
 	waits, empty := term > g.term && g.inside > 0, g.empty
 	g.term = max(g.term, term)
@@ -123,7 +123,7 @@ func (g *termGate) raise(term uint64) {
 }
 
 // newest returns the term that this node is in, or is entering.
-func (g *termGate) newest() uint64 {
+func (g *termBarrier) newest() uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.term

@@ -23,7 +23,7 @@ type overlappedLog struct {
 	past    *lossGuard
 	raft    atomic.Pointer[hraft.Raft] // nil while raft starts
 	pending atomic.Pointer[logWrite]   // stays set after a failure, which halts the node
-	terms   termGate
+	terms   termBarrier
 
 	voteTerm uint64 // of the vote that raft's main goroutine is about to record
 }

@@ -21,7 +21,7 @@ func TestTheUserSeesTheDashboard(t *testing.T) {
 func TestStatusTellsOfAFailingGateway(t *testing.T) {
 	const deadline = 2 * time.Minute
 	t.Setenv("PATH", t.TempDir()) // no gateway starts
-	s := &Settings{place: daemon.Place{Dir: t.TempDir()}, mount: "/srv/colony", gateway: gateway{sites: []string{":8080"}}}
+	s := &Settings{place: daemon.NodeOptions{Dir: t.TempDir()}, mount: "/srv/colony", gateway: gateway{sites: []string{":8080"}}}
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
 	daemon, err := api.Listen(s.place.Dir, api.Methods{"mounts": func(context.Context, json.RawMessage) (any, error) {

@@ -33,7 +33,7 @@ func betweenColonies(dir string) bool {
 
 // SetUp lets restore make a member of a container that is none yet. The entry point stands aside
 // meanwhile, and then starts anew.
-func SetUp(ctx context.Context, p daemon.Place, restore func(daemon.Place) error) error {
+func SetUp(ctx context.Context, p daemon.NodeOptions, restore func(daemon.NodeOptions) error) error {
 	environ := os.Environ()
 	if howto.Current() == howto.Kubernetes {
 		environ = append(environ, podVariables(secretKeyFile)...)
@@ -66,7 +66,7 @@ func podVariables(keyFile string) []string {
 }
 
 // complete adds what the container's variables say to the place of a restored machine.
-func complete(p daemon.Place, environ []string) (daemon.Place, error) {
+func complete(p daemon.NodeOptions, environ []string) (daemon.NodeOptions, error) {
 	s, err := Read(p.Dir, environ)
 	if err != nil {
 		return p, err

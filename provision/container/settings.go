@@ -38,7 +38,7 @@ type Settings struct {
 	Held bool
 
 	restore bool // never create a colony
-	place   daemon.Place
+	place   daemon.NodeOptions
 	join    api.Join
 	mount   string
 	gateway gateway
@@ -56,7 +56,7 @@ type Settings struct {
 // Read checks the variables in environ, for the node in dir. It stores nothing. Its error lists
 // every fault, and quotes no secret. A member gets Findings instead. Kind: Invalid.
 func Read(dir string, environ []string) (*Settings, error) {
-	s := &Settings{place: daemon.Place{Dir: dir}}
+	s := &Settings{place: daemon.NodeOptions{Dir: dir}}
 	var f faults
 	var capacity, memory, holder, restore, sites, allow string
 	unknown := fill(environ, map[string]*string{

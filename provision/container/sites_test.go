@@ -43,7 +43,7 @@ func TestTheConsentStartsAGatewayWithoutFormerSites(t *testing.T) {
 	must(t, spec.AllowedRoles{Sites: true}.Save(dir))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	(&Settings{place: daemon.Place{Dir: dir}}).RunGateway(ctx, quiet)
+	(&Settings{place: daemon.NodeOptions{Dir: dir}}).RunGateway(ctx, quiet)
 	if args, _ := os.ReadFile(filepath.Join(bin, gatewayProgram+".args")); !strings.Contains(string(args), "--colony "+dir) {
 		t.Errorf("the gateway ran with %q", args)
 	}

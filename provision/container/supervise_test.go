@@ -108,12 +108,12 @@ func TestARestoreTakesTheVariablesAndRestartsTheEntryPoint(t *testing.T) {
 	t.Setenv("HONEYANT_NAME", "web")
 	t.Setenv("HONEYANT_ZONE", "attic")
 	dir, waits, restored := t.TempDir(), make(chan struct{}), make(chan error)
-	var got daemon.Place
+	var got daemon.NodeOptions
 	waiting, giveUp := context.WithCancel(t.Context())
 	defer giveUp()
 	go func() {
 		<-waits
-		err := SetUp(t.Context(), daemon.Place{Dir: dir, Zone: "cellar"}, func(p daemon.Place) error { got = p; return nil })
+		err := SetUp(t.Context(), daemon.NodeOptions{Dir: dir, Zone: "cellar"}, func(p daemon.NodeOptions) error { got = p; return nil })
 		if err != nil {
 			giveUp()
 		}
@@ -157,8 +157,8 @@ func TestARestoreInAPodTakesTheSecretsKeyAndAShortName(t *testing.T) {
 	for name, value := range map[string]string{"TMPDIR": t.TempDir(), "HONEYANT_IMAGE": "yes", "KUBERNETES_SERVICE_HOST": "127.0.0.1", "HONEYANT_NAME": long} {
 		t.Setenv(name, value)
 	}
-	var got daemon.Place
-	err := SetUp(t.Context(), daemon.Place{Dir: t.TempDir()}, func(p daemon.Place) error { got = p; return nil })
+	var got daemon.NodeOptions
+	err := SetUp(t.Context(), daemon.NodeOptions{Dir: t.TempDir()}, func(p daemon.NodeOptions) error { got = p; return nil })
 	if err != nil || got.Name != kubeapi.MemberName(long) {
 		t.Errorf("%+v, %v", got, err)
 	}

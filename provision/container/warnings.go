@@ -88,7 +88,7 @@ func (s *Settings) refuse(f faults) error {
 		return f.err()
 	}
 	s.warn("refused", "This machine runs with its earlier settings, because the container's are wrong.", f.sentences(), "Correct them, and start the container again.")
-	s.place, s.capacity, s.memory, s.mount, s.refused = daemon.Place{Dir: s.place.Dir}, nil, nil, "", true
+	s.place, s.capacity, s.memory, s.mount, s.refused = daemon.NodeOptions{Dir: s.place.Dir}, nil, nil, "", true
 	if len(c.Mounts) > 0 {
 		s.mount = c.Mounts[0].Path
 	}

@@ -26,7 +26,7 @@ import (
 // Restorer sets up on this machine what another one served.
 type Restorer struct {
 	setup.Setup `json:"-"`
-	Places      setup.Places                                                         `json:"-"`
+	Places      setup.Dirs                                                           `json:"-"`
 	Call        func(ctx context.Context, method string, params, result any) error   `json:"-"`
 	Gateway     func(ctx context.Context, args ...string) (output string, err error) `json:"-"`
 	// Image says that this machine is a container. Login is the user that its variables set.

@@ -18,7 +18,7 @@ func TestARestoreOverwritesNothingAndListsTheRest(t *testing.T) {
 	if err := os.WriteFile(users, []byte("otto"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := &Restorer{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(),
+	r := &Restorer{Places: setup.Dirs{Gateway: etc}, Copies: t.TempDir(),
 		Setup: setup.Setup{Files: map[string][]byte{
 			setup.Users: []byte("anna"), setup.Sites: []byte(`[{"site":["a.example"],"dav":"/srv/colony/$x"}]`),
 			setup.Exports: []byte(`[{"protocol":"nfs","path":"/srv/colony/a b","name":"/a b","to":["10.0.0.0/24"],"listen":"192.0.2.1:2050","read_only":true},
@@ -63,7 +63,7 @@ func TestAMergedUsersFileBringsTheSitesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := map[string][]byte{setup.Users: []byte("anna:y\n\nanna reads:/a\n"), setup.Sites: []byte(`[{"site":["a.example"]}]`)}
-		r := &Restorer{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files},
+		r := &Restorer{Places: setup.Dirs{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files},
 			Call: func(context.Context, string, any, any) error { return nil },
 			Gateway: func(context.Context, ...string) (string, error) {
 				added = true
@@ -85,7 +85,7 @@ func TestAContainerTakesTheUsersBesideItsOwnLogin(t *testing.T) {
 			t.Fatal(err)
 		}
 		files := map[string][]byte{setup.Users: []byte("admin:old\nadmin s3:admin:old\n" + others), setup.Caddyfile: []byte(generated + "\n:80")}
-		r := &Restorer{Places: setup.Places{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Login: "admin",
+		r := &Restorer{Places: setup.Dirs{Gateway: etc}, Copies: t.TempDir(), Setup: setup.Setup{Files: files}, Image: true, Login: "admin",
 			Call: func(context.Context, string, any, any) error { return nil }}
 		for range 2 {
 			err := r.Run(t.Context())

@@ -118,7 +118,7 @@ func stateOf(links []link) source {
 		pairs = patched(links[0].pairs, overlaid(links[1:len(links)-1], pairs))
 	}
 	return func(each func(key, value []byte) error) error {
-		got := meta.Holdings{Cluster: last.Holds.Cluster, Incarnation: last.Holds.Incarnation, Applied: last.Holds.Applied}
+		got := meta.Summary{Cluster: last.Holds.Cluster, Incarnation: last.Holds.Incarnation, Applied: last.Holds.Applied}
 		err := pairs(func(key, value []byte) error {
 			got.Count(key, value)
 			if each == nil {

@@ -36,7 +36,7 @@ type Found struct {
 	Missing int  // parts that are in none of the stores
 	Kept    bool // a recovery point whose file data the far place keeps
 
-	parts map[int][]place
+	parts map[int][]chunkLocation
 	base  *Found // of a differential backup, if it is in the stores
 
 	checked bool
@@ -44,13 +44,13 @@ type Found struct {
 	gaps    []byte // the same
 }
 
-type place struct {
+type chunkLocation struct {
 	store Store
 	info  chunk.Info
 }
 
 // has reports whether the chunk can be a part with that sum. Reading checks the digest of all.
-func (p place) has(sum honeyant.ChunkSum) bool {
+func (p chunkLocation) has(sum honeyant.ChunkSum) bool {
 	return p.info.Sum == sum || p.info.Sum == honeyant.ChunkSum{Length: sum.Length}
 }
 
@@ -64,7 +64,7 @@ func FindAll(stores []Store) []*Found { return find(stores, math.MaxInt) }
 
 func find(stores []Store, most int) []*Found {
 	type name struct{ incarnation, number uint32 }
-	all := map[name]map[int][]place{}
+	all := map[name]map[int][]chunkLocation{}
 	for _, s := range stores {
 		for n := range chunk.Buckets {
 			for _, i := range s.Bucket(n) {
@@ -73,9 +73,9 @@ func find(stores []Store, most int) []*Found {
 				}
 				at := name{i.ID.Incarnation(), numberOf(i.ID)}
 				if all[at] == nil {
-					all[at] = map[int][]place{}
+					all[at] = map[int][]chunkLocation{}
 				}
-				all[at][partOf(i.ID)] = append(all[at][partOf(i.ID)], place{s, i})
+				all[at][partOf(i.ID)] = append(all[at][partOf(i.ID)], chunkLocation{s, i})
 			}
 		}
 	}
@@ -113,7 +113,7 @@ type lineage struct {
 }
 
 // open returns the next older backup, or nil.
-func (l *lineage) open(number uint32, parts map[int][]place) *Found {
+func (l *lineage) open(number uint32, parts map[int][]chunkLocation) *Found {
 	f := &Found{parts: parts}
 	if l.kept == nil {
 		l.kept = f.label()
@@ -128,7 +128,7 @@ func (l *lineage) open(number uint32, parts map[int][]place) *Found {
 	}
 	f.Manifest = *m
 	for i, sum := range m.Parts {
-		if !slices.ContainsFunc(parts[i+1], func(p place) bool { return p.has(sum) }) {
+		if !slices.ContainsFunc(parts[i+1], func(p chunkLocation) bool { return p.has(sum) }) {
 			f.Missing++
 		}
 	}

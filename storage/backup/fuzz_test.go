@@ -12,7 +12,7 @@ import (
 
 // What decodes encodes to the same bytes; nothing panics.
 func FuzzManifest(f *testing.F) {
-	m := &Manifest{Number: 7, Made: time.Unix(1e9, 0), Length: 5, Holds: meta.Holdings{Cluster: "c", Incarnation: 2, Inodes: 3}, Parts: []honeyant.ChunkSum{{Length: 5, CRC: 9}}}
+	m := &Manifest{Number: 7, Made: time.Unix(1e9, 0), Length: 5, Holds: meta.Summary{Cluster: "c", Incarnation: 2, Inodes: 3}, Parts: []honeyant.ChunkSum{{Length: 5, CRC: 9}}}
 	f.Add(m.encode())
 	f.Add([]byte(magicManifest))
 	f.Fuzz(func(t *testing.T, b []byte) {

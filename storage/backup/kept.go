@@ -26,7 +26,7 @@ type Kept struct {
 	Number uint32
 	Made   time.Time // UTC, to the second
 	Length uint64    // bytes in the stores, one copy counted
-	Holds  meta.Holdings
+	Holds  meta.Summary
 	Refs   []honeyant.ChunkRef // the manifest, then the parts; see Summary
 	Base   uint32              // see Manifest
 

@@ -32,7 +32,7 @@ type Manifest struct {
 	Made   time.Time // by the clock of the leader that made it; to the second
 	Length uint64    // bytes of all parts together
 	Digest [32]byte  // SHA-256 of all parts together
-	Holds  meta.Holdings
+	Holds  meta.Summary
 	Parts  []honeyant.ChunkSum // in order
 
 	Base       uint32 // number of the backup that this one differs from; 0: it is a full one

@@ -114,7 +114,7 @@ func (c *cutter) Write(b []byte) (int, error) {
 
 // unpack reads a stream, hands out its pairs (each may be nil; it must not keep its arguments) and
 // counts them again. Errors: Corrupt, those of in and of each.
-func unpack(in io.Reader, each func(key, value []byte) error) (h meta.Holdings, err error) {
+func unpack(in io.Reader, each func(key, value []byte) error) (h meta.Summary, err error) {
 	const op = "backup.unpack"
 	corrupt := func(err error) error {
 		if k := honeyant.KindOf(err); k != honeyant.Other {

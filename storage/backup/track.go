@@ -53,7 +53,7 @@ type damage struct {
 // mark is the state that a backup holds, and the keys that may differ from it by now (B7).
 type mark struct {
 	number  uint32
-	holds   meta.Holdings
+	holds   meta.Summary
 	state   Saved
 	changes *Watch
 }
@@ -121,8 +121,8 @@ func (w *writer) remember() {
 
 // changes calls each with what differs between the last backup and db, as the pairs of a
 // differential backup. It returns the counts of db. It reads only the keys in w.spans.
-func (w *writer) changes(db kv.Reader, each func(key, value []byte) error) (meta.Holdings, error) {
-	var was, is meta.Holdings
+func (w *writer) changes(db kv.Reader, each func(key, value []byte) error) (meta.Summary, error) {
+	var was, is meta.Summary
 	var refused error // by each, and so no fault of the saved state
 	err := w.since.state.Read(func(old kv.Reader) error {
 		return difference(w.export(within{old, w.spans}, &was), w.export(within{db, w.spans}, &is))(func(key, value []byte) error {

@@ -74,7 +74,7 @@ func (w *writer) tick(total uint64) error {
 }
 
 // export returns the pairs of db that belong in a backup, and counts them in holds.
-func (w *writer) export(db kv.Reader, holds *meta.Holdings) source {
+func (w *writer) export(db kv.Reader, holds *meta.Summary) source {
 	var total uint64
 	if _, some := db.(within); !some {
 		total = w.kept.Holds.Pairs
@@ -92,7 +92,7 @@ func (w *writer) export(db kv.Reader, holds *meta.Holdings) source {
 
 // count finds what db holds, and chooses what the backup is to build on.
 func (w *writer) count(db kv.Reader) (err error) {
-	var holds meta.Holdings
+	var holds meta.Summary
 	var fresh uint64
 	w.pass = "counting the metadata"
 	w.pairs = 0
@@ -111,7 +111,7 @@ func (w *writer) count(db kv.Reader) (err error) {
 }
 
 // contents returns the pairs of the backup. Reading them counts db again in holds.
-func (w *writer) contents(db kv.Reader, holds *meta.Holdings) (source, error) {
+func (w *writer) contents(db kv.Reader, holds *meta.Summary) (source, error) {
 	if w.links == 0 {
 		return w.export(db, holds), nil
 	}
@@ -147,7 +147,7 @@ func (w *writer) write(db kv.Reader) error {
 		return err
 	}
 	defer p.stop()
-	var holds meta.Holdings
+	var holds meta.Summary
 	var refused error // by the stores, and so no fault of what is read
 	pairs, err := w.contents(db, &holds)
 	if err == nil {

@@ -15,7 +15,7 @@ import (
 type catalog struct {
 	s *Store
 
-	reading gate   // shut to change runs
+	reading rwLock // shut to change runs
 	runs    []*run // newest first; changed with Store.mu, too
 	recent  [recordsKept]atomic.Pointer[lookedUp]
 

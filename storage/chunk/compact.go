@@ -22,7 +22,7 @@ import (
 // it copies only the last ones, and truncates that segment.
 type compaction struct {
 	*housekeeping
-	room  room
+	room  writeBudget
 	parts []part
 	moves []move
 
@@ -47,7 +47,7 @@ type move struct {
 func copyName(number uint64) string { return fmt.Sprintf("%012x.new", number) }
 
 // compact makes one step. Segments that it fails on are left alone for a while.
-func (k *housekeeping) compact(victims []*row, space room) (err error) {
+func (k *housekeeping) compact(victims []*row, space writeBudget) (err error) {
 	s := k.s
 	c := &compaction{housekeeping: k, room: space, to: row{end: sectorSize, packed: true, sealed: true}}
 	s.mu.Lock()

@@ -23,7 +23,7 @@ func CompactAll(s *Store, step int64) error {
 		if len(victims) == 0 {
 			return nil
 		}
-		if err := k.compact(victims, room{step, MaxLength}); err != nil {
+		if err := k.compact(victims, writeBudget{step, MaxLength}); err != nil {
 			return err
 		}
 	}

@@ -33,13 +33,13 @@ var zeros [256 << 10]byte
 // class, since the other one cannot use it.
 const stepPart = 8
 
-// place is room for one record.
-type place struct {
+// allocation is the space for one record.
+type allocation struct {
 	seg       *segment
 	off, size int64 // bytes
 }
 
-func (p place) address() address { return p.seg.address(p.off) }
+func (p allocation) address() address { return p.seg.address(p.off) }
 
 // limit returns how much of a capacity may be filled [C8].
 func limit(capacity int64) int64 { return capacity - capacity/reservePart }
@@ -93,12 +93,12 @@ func (s *Store) diskFree() int64 {
 
 // reserve finds room for a record of n bytes and keeps its segment open; finish ends that.
 // With must, only the disk can refuse.
-func (s *Store) reserve(op string, class int, n int64, must bool) (place, error) {
+func (s *Store) reserve(op string, class int, n int64, must bool) (allocation, error) {
 	for {
 		s.mu.Lock()
 		if err := s.mayChange(op); err != nil {
 			s.mu.Unlock()
-			return place{}, err
+			return allocation{}, err
 		}
 		if p, ok := s.take(class, n); ok {
 			s.mu.Unlock()
@@ -109,18 +109,18 @@ func (s *Store) reserve(op string, class int, n int64, must bool) (place, error)
 		err := s.grow(class, n, must)
 		s.wg.Done()
 		if err != nil {
-			return place{}, honeyant.E(op, honeyant.Other, "", err)
+			return allocation{}, honeyant.E(op, honeyant.Other, "", err)
 		}
 	}
 }
 
 // take gives out room that is already reserved on disk; mu is held.
-func (s *Store) take(class int, n int64) (place, bool) {
+func (s *Store) take(class int, n int64) (allocation, bool) {
 	seg := s.active[class]
 	if seg == nil || n > seg.ahead || seg.full() {
-		return place{}, false
+		return allocation{}, false
 	}
-	p := place{s.segments.hold(seg.number), seg.end, n}
+	p := allocation{s.segments.hold(seg.number), seg.end, n}
 	s.segments.change(seg.row, func() { seg.end += n })
 	seg.ahead -= n
 	s.spare -= n
@@ -297,7 +297,7 @@ func (s *Store) deactivate(f func(class int, seg *segment) bool) {
 
 // trim frees what of the place p lies beyond keep bytes. written reports whether anything of the
 // record may be on disk already.
-func (s *Store) trim(p *place, keep int64, written bool) {
+func (s *Store) trim(p *allocation, keep int64, written bool) {
 	seg, back := p.seg, p.size-keep
 	s.mu.Lock()
 	last := !written && seg.active && seg.end == p.off+p.size && !s.writing[p.address()]
@@ -324,7 +324,7 @@ func (s *Store) trim(p *place, keep int64, written bool) {
 }
 
 // finish ends a writer's hold on its place.
-func (s *Store) finish(p place) {
+func (s *Store) finish(p allocation) {
 	s.mu.Lock()
 	p.seg.writers--
 	delete(s.writing, p.address())

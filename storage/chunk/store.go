@@ -93,7 +93,7 @@ type Store struct {
 	growToken    chan struct{} // held while segments are made or made longer
 	identToken   chan struct{} // held while STORE is written
 	sidecarToken chan struct{} // held while a sidecar is written or removed
-	erasing      gate          // entered by deletes; shut to see or move records while none dies
+	erasing      rwLock        // entered by deletes; shut to see or move records while none dies
 	noReserve    atomic.Bool
 	noPunch      atomic.Bool
 	upgraded     atomic.Bool

@@ -33,8 +33,8 @@ const (
 	firstRetry, lastRetry = tidyEvery, time.Hour
 )
 
-// room bounds what one step of compaction writes, in bytes.
-type room struct {
+// writeBudget bounds what one step of compaction writes, in bytes.
+type writeBudget struct {
 	step int64
 	most int64 // for a single record
 }
@@ -52,11 +52,11 @@ func (k *housekeeping) postpone(number uint64) {
 
 // roomNow returns how much a step may write. That comes out of the capacity that puts leave free
 // [C8]. Store.mu is held.
-func (k *housekeeping) roomNow(free int64) room {
+func (k *housekeeping) roomNow(free int64) writeBudget {
 	s := k.s
 	capacity := s.capacity(free)
 	taken := s.used() + s.spare
-	r := room{most: min(s.options.SegmentSize, maxPacked) - sectorSize}
+	r := writeBudget{most: min(s.options.SegmentSize, maxPacked) - sectorSize}
 	if s.options.Capacity > taken { // a store that is over its capacity has to shrink, too
 		r.most = min(r.most, s.options.Capacity-taken-sectorSize)
 	}
@@ -65,7 +65,7 @@ func (k *housekeeping) roomNow(free int64) room {
 }
 
 // pick returns the sealed segments to compact next, those that gain most for their cost first.
-func (k *housekeeping) pick(calm bool) ([]*row, room) {
+func (k *housekeeping) pick(calm bool) ([]*row, writeBudget) {
 	s := k.s
 	free := s.diskFree()
 	s.mu.RLock()

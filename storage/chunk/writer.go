@@ -25,7 +25,7 @@ type slab struct {
 type Writer struct {
 	store   *Store
 	rec     record
-	place   place
+	place   allocation
 	most    uint32
 	slab    *slab
 	held    []byte // the frame being filled, if it is to be compressed or encrypted

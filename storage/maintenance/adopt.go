@@ -82,7 +82,7 @@ func (v *inventory) adoptStrays(ctx context.Context, m *honeyant.Map, st *compar
 // proveCopies reports whether the copies that a chunk counts on machines can be read back. Equal
 // sums do not prove that: a crashed store may still count a deleted copy, and restored metadata may
 // list the same one.
-func (v *inventory) proveCopies(ctx context.Context, c *meta.ChunkInfo, judged *verdict) bool {
+func (v *inventory) proveCopies(ctx context.Context, c *meta.ChunkInfo, judged *chunkPlan) bool {
 	ctx, cancel := v.s.step(ctx)
 	defer cancel()
 	proven := true
@@ -126,7 +126,7 @@ func (a *audit) adopt(ctx context.Context, n objects.Name, c *meta.ChunkInfo) (b
 
 // readable reports whether a chunk is in a bucket, or on a machine that can prove it. Just after a
 // restore, the inventory has not found out yet which copies are gone.
-func (a *audit) readable(ctx context.Context, c *meta.ChunkInfo, v *verdict) bool {
+func (a *audit) readable(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan) bool {
 	ctx, cancel := a.s.step(ctx)
 	defer cancel()
 	return slices.ContainsFunc(v.sources, func(r honeyant.Replica) bool {

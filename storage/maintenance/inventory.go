@@ -29,7 +29,7 @@ type inventory struct {
 	summary    *backup.List              // of these
 	running    atomic.Pointer[time.Time] // when the step in progress began; nil if there is none
 	asked      atomic.Bool               // somebody waits for the next step
-	stock      *stock                    // nil before the first step
+	stock      *expectedSums             // nil before the first step
 	odd        map[shelf]oddity          // as the last step found them
 }
 

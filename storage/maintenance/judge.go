@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant/storage/placement"
 )
 
-// verdict is what should be done with one chunk under one map. It is a pure function of both.
-type verdict struct {
+// chunkPlan is what should be done with one chunk under one map. It is a pure function of both.
+type chunkPlan struct {
 	m        *honeyant.Map
 	policy   honeyant.Policy
 	wanted   int
@@ -41,14 +41,14 @@ type placed struct {
 }
 
 // short reports whether fewer copies can be read now than the policy wants.
-func (v *verdict) short() bool { return v.present < v.wanted }
+func (v *chunkPlan) short() bool { return v.present < v.wanted }
 
 // lost reports whether no copy can be read now.
-func (v *verdict) lost() bool { return len(v.sources) == 0 }
+func (v *chunkPlan) lost() bool { return len(v.sources) == 0 }
 
 // judge looks at a chunk. Of several policies the one that lacks most speaks, and a copy is surplus
 // only if it is so for all.
-func judge(m *honeyant.Map, c *meta.ChunkInfo) verdict {
+func judge(m *honeyant.Map, c *meta.ChunkInfo) chunkPlan {
 	v := judgeBy(m, c, c.Placement())
 	for _, p := range c.Also {
 		w := judgeBy(m, c, c.Apply(p))
@@ -70,7 +70,7 @@ func judge(m *honeyant.Map, c *meta.ChunkInfo) verdict {
 }
 
 // lack ranks how far a chunk is from its policy.
-func (v *verdict) lack() int {
+func (v *chunkPlan) lack() int {
 	switch {
 	case v.missing > 0:
 		return 2 + v.missing
@@ -82,8 +82,8 @@ func (v *verdict) lack() int {
 	return 0
 }
 
-func judgeBy(m *honeyant.Map, c *meta.ChunkInfo, policy honeyant.Policy) verdict {
-	v := verdict{m: m, policy: policy}
+func judgeBy(m *honeyant.Map, c *meta.ChunkInfo, policy honeyant.Policy) chunkPlan {
+	v := chunkPlan{m: m, policy: policy}
 	v.wanted = v.policy.On(m).Copies
 	if !policy.Far.IsZero() && m != nil {
 		v.far, _ = farCopy(c, m.FarStores(policy.Far))
@@ -104,7 +104,7 @@ func judgeBy(m *honeyant.Map, c *meta.ChunkInfo, policy honeyant.Policy) verdict
 }
 
 // weigh sorts one replica in.
-func (v *verdict) weigh(c *meta.ChunkInfo, r record.ReplicaInfo, store honeyant.Store, known bool, node honeyant.Node) {
+func (v *chunkPlan) weigh(c *meta.ChunkInfo, r record.ReplicaInfo, store honeyant.Store, known bool, node honeyant.Node) {
 	v.holders = append(v.holders, r.Store)
 	if !known || store.State == honeyant.StoreRemoved || node.State == honeyant.NodeRemoved {
 		if r.Dropping {
@@ -150,7 +150,7 @@ func (v *verdict) weigh(c *meta.ChunkInfo, r record.ReplicaInfo, store honeyant.
 
 // elect lets as many copies count as are wanted, one a node: those that can be read first, of these
 // one in each zone first, and then those on the emptier stores.
-func (v *verdict) elect() {
+func (v *chunkPlan) elect() {
 	if len(v.fit) > v.wanted {
 		slices.SortStableFunc(v.fit, func(a, b placed) int { return cmp.Compare(v.fullness(a.Store), v.fullness(b.Store)) })
 	}
@@ -179,7 +179,7 @@ func (v *verdict) elect() {
 }
 
 // fullness returns how much of its room a store has used. The policy's bucket comes before all.
-func (v *verdict) fullness(id honeyant.StoreID) float64 {
+func (v *chunkPlan) fullness(id honeyant.StoreID) float64 {
 	if id == v.policy.Bucket {
 		return -1
 	}
@@ -193,7 +193,7 @@ const spareRoom = 10
 
 // findWider looks for stores in zones without a copy while another zone has two: one more there,
 // and one of the two can go.
-func (v *verdict) findWider(c *meta.ChunkInfo) {
+func (v *chunkPlan) findWider(c *meta.ChunkInfo) {
 	stores := storesOf(v.counting)
 	if v.present < v.wanted || len(v.surplus)+len(v.dropping) > 0 {
 		return
@@ -219,13 +219,13 @@ func storesOf(replicas []honeyant.Replica) []honeyant.StoreID {
 }
 
 // reachable reports whether a store's replicas can be dealt with now: it is up, or gone for good.
-func (v *verdict) reachable(id honeyant.StoreID) bool {
+func (v *chunkPlan) reachable(id honeyant.StoreID) bool {
 	s, known := v.m.Store(id)
 	return !known || s.State == honeyant.StoreRemoved || v.m.StoreUp(id)
 }
 
 // actionable reports whether anything can be tried now.
-func (v *verdict) actionable() bool {
+func (v *chunkPlan) actionable() bool {
 	switch {
 	case v.lost():
 		return len(v.bad) > 0 // perhaps one of them is not damaged after all
@@ -236,23 +236,23 @@ func (v *verdict) actionable() bool {
 }
 
 // unfinishedDrop returns the index of a committed drop that can be carried out now, or -1.
-func (v *verdict) unfinishedDrop() int {
+func (v *chunkPlan) unfinishedDrop() int {
 	return slices.IndexFunc(v.dropping, func(r honeyant.Replica) bool { return v.reachable(r.Store) })
 }
 
 // droppable reports whether a surplus replica can go now.
-func (v *verdict) droppable() bool {
+func (v *chunkPlan) droppable() bool {
 	return v.present >= v.wanted && slices.ContainsFunc(v.surplus, func(r honeyant.Replica) bool { return v.m.StoreUp(r.Store) })
 }
 
 // ref returns the chunk with the replicas that may be read.
-func (v *verdict) ref(c *meta.ChunkInfo) honeyant.ChunkRef {
+func (v *chunkPlan) ref(c *meta.ChunkInfo) honeyant.ChunkRef {
 	return honeyant.ChunkRef{ID: c.ID, Sum: c.Sum, Replicas: v.sources}
 }
 
 // excluded are the stores that may not get another copy: they hold one, or their node has one that
 // counts.
-func (v *verdict) excluded() []honeyant.StoreID {
+func (v *chunkPlan) excluded() []honeyant.StoreID {
 	out := slices.Clone(v.holders)
 	taken := map[honeyant.NodeID]bool{}
 	for _, r := range v.counting {
@@ -274,7 +274,7 @@ type tally struct {
 	leaving                                      []honeyant.StoreID
 }
 
-func (v *verdict) tally(length uint32) tally {
+func (v *chunkPlan) tally(length uint32) tally {
 	if len(v.holders) == 0 {
 		return tally{} // given up
 	}

@@ -108,9 +108,9 @@ type call struct {
 	done    chan struct{}
 }
 
-// trip is all that is done for one chunk. Until its first call it has a rank and can be recalled.
-// After that it goes first, so that what is begun is ended soon.
-type trip struct {
+// chunkTask is all that is done for one chunk. Until its first call it has a rank and can be
+// recalled. After that it goes first, so that what is begun is ended soon.
+type chunkTask struct {
 	rank   int
 	recall <-chan struct{}
 }
@@ -122,7 +122,7 @@ var errRecalled = errors.New("the work was recalled")
 
 // onTrip returns the context for one chunk, for one goroutine.
 func onTrip(ctx context.Context, rank int, recall <-chan struct{}) context.Context {
-	return context.WithValue(ctx, tripKey{}, &trip{rank, recall})
+	return context.WithValue(ctx, tripKey{}, &chunkTask{rank, recall})
 }
 
 // newSeat returns a wish for a call to one of some stores.
@@ -143,9 +143,9 @@ func (l *lanes) newSeat(m *honeyant.Map, e errand, size uint32, stores ...honeya
 
 // board waits for a place in a call. After nil, the seat must be left.
 func (l *lanes) board(ctx context.Context, s *seat) error {
-	t, ok := ctx.Value(tripKey{}).(*trip)
+	t, ok := ctx.Value(tripKey{}).(*chunkTask)
 	if !ok {
-		t = &trip{rank: -1}
+		t = &chunkTask{rank: -1}
 	}
 	l.mu.Lock()
 	s.rank = t.rank
@@ -166,7 +166,7 @@ func (l *lanes) board(ctx context.Context, s *seat) error {
 		l.dispatchSoon()
 		return err
 	}
-	*t = trip{rank: -1}
+	*t = chunkTask{rank: -1}
 	return nil
 }
 

@@ -78,7 +78,7 @@ func (h *healer) mend(ctx context.Context, id honeyant.ChunkID) (out mended) {
 
 // makeWay removes a half-dropped or damaged copy, which may stand where the missing one should be.
 // It reports whether it did.
-func (h *healer) makeWay(ctx context.Context, c *meta.ChunkInfo, v *verdict) bool {
+func (h *healer) makeWay(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan) bool {
 	if i := v.unfinishedDrop(); i >= 0 && h.finishDrop(ctx, v.m, c.ID, v.dropping[i]) == nil {
 		return true
 	}
@@ -86,7 +86,7 @@ func (h *healer) makeWay(ctx context.Context, c *meta.ChunkInfo, v *verdict) boo
 }
 
 // add makes one more replica (J1). A target that fails is given up for another one.
-func (h *healer) add(ctx context.Context, c *meta.ChunkInfo, v *verdict) error {
+func (h *healer) add(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan) error {
 	exclude := v.excluded()
 	draw := func(exclude []honeyant.StoreID) (targets []honeyant.StoreID) {
 		o := placement.Options{Exclude: exclude, Beside: storesOf(v.counting), Size: int64(c.Sum.Length)}
@@ -118,7 +118,7 @@ func (h *healer) add(ctx context.Context, c *meta.ChunkInfo, v *verdict) error {
 	return failed
 }
 
-func (v *verdict) noRoom() error {
+func (v *chunkPlan) noRoom() error {
 	return honeyant.E("maintenance.heal", honeyant.NoSpace, "", fmt.Errorf("chunks want %d copies on different machines, and no other machine that may take one is up and has room", v.wanted))
 }
 
@@ -129,7 +129,7 @@ func changed(err error) bool {
 
 // send is copyTo by the lanes, to the first of the targets that has room in its own. It returns
 // that target, or 0 if it never began.
-func (h *healer) send(ctx context.Context, c *meta.ChunkInfo, v *verdict, targets ...honeyant.StoreID) (honeyant.StoreID, error) {
+func (h *healer) send(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan, targets ...honeyant.StoreID) (honeyant.StoreID, error) {
 	s := h.lanes.newSeat(v.m, copying, c.Sum.Length, targets...)
 	s.from = h.s.senders(v, targets[0])
 	s.shares = s.shares && len(s.from) > 0
@@ -149,7 +149,7 @@ func (h *healer) send(ctx context.Context, c *meta.ChunkInfo, v *verdict, target
 
 // senders returns the near machines that should send a chunk to target: those that are not
 // throttled, and of these the ones in its zone, if there are any.
-func (s *Service) senders(v *verdict, target honeyant.StoreID) []stop {
+func (s *Service) senders(v *chunkPlan, target honeyant.StoreID) []stop {
 	sources := s.rested(v.m, v.sources)
 	if len(sources) == 0 {
 		sources = v.sources
@@ -174,12 +174,12 @@ func (s *Service) senders(v *verdict, target honeyant.StoreID) []stop {
 }
 
 // copyTo makes a replica in target at once, and adds it to v's sources.
-func (h *healer) copyTo(ctx context.Context, c *meta.ChunkInfo, v *verdict, target honeyant.StoreID) error {
+func (h *healer) copyTo(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan, target honeyant.StoreID) error {
 	return h.copyBy(ctx, c, v, target, func(ctx context.Context) replica.Result { return h.copyAlone(ctx, c, v, target) })
 }
 
 // copyAlone copies one chunk, from a machine that is not throttled if it can.
-func (h *healer) copyAlone(ctx context.Context, c *meta.ChunkInfo, v *verdict, target honeyant.StoreID) (r replica.Result) {
+func (h *healer) copyAlone(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan, target honeyant.StoreID) (r replica.Result) {
 	rested := h.s.rested(v.m, v.sources)
 	if len(rested) > 0 {
 		r.Generation, r.Sum, r.Err = h.s.o.Chunks.Copy(ctx, honeyant.ChunkRef{ID: c.ID, Sum: c.Sum, Replicas: rested}, target)
@@ -191,7 +191,7 @@ func (h *healer) copyAlone(ctx context.Context, c *meta.ChunkInfo, v *verdict, t
 }
 
 // copyBy is copyTo with a way to move the bytes.
-func (h *healer) copyBy(ctx context.Context, c *meta.ChunkInfo, v *verdict, target honeyant.StoreID, move func(context.Context) replica.Result) error {
+func (h *healer) copyBy(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan, target honeyant.StoreID, move func(context.Context) replica.Result) error {
 	if v.m.IsBucket(target) {
 		if err := h.s.o.Buckets.Failure(target); err != nil {
 			return err
@@ -254,7 +254,7 @@ func (h *healer) addReplica(ctx context.Context, c *meta.ChunkInfo, target honey
 }
 
 // drop takes one surplus or damaged replica away, after reading the others back.
-func (h *healer) drop(ctx context.Context, c *meta.ChunkInfo, v *verdict, victim honeyant.Replica) error {
+func (h *healer) drop(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan, victim honeyant.Replica) error {
 	begin := &meta.DropBegin{Volume: h.s.o.Volume, Chunk: c.ID, Replica: victim}
 	staying := slices.Concat(v.counting, v.also)
 	if len(staying) == 0 { // the victim blocks the only store that the policy allows
@@ -311,7 +311,7 @@ func (s *Service) commit(ctx context.Context, op meta.Op) error {
 
 // verify reads back a replica that is to stay. It downloads an object only if no machine keeps a
 // copy, and only once for the drops of one move.
-func (h *healer) verify(ctx context.Context, c *meta.ChunkInfo, v *verdict, r honeyant.Replica) (honeyant.ChunkSum, error) {
+func (h *healer) verify(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan, r honeyant.Replica) (honeyant.ChunkSum, error) {
 	if !v.m.IsBucket(r.Store) {
 		return h.s.o.Chunks.Verify(ctx, r.Store, c.ID, r.Generation)
 	}
@@ -346,7 +346,7 @@ func (h *healer) finishDrop(ctx context.Context, m *honeyant.Map, id honeyant.Ch
 
 // revive reads the damaged replicas of a chunk that has no other once more: the fault may have been
 // on the way, or in a disk that was replaced with its data.
-func (h *healer) revive(ctx context.Context, c *meta.ChunkInfo, v *verdict) error {
+func (h *healer) revive(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan) error {
 	for _, r := range v.bad {
 		sum, err := h.readBack(ctx, v.m, c, r, func(ctx context.Context) (honeyant.ChunkSum, error) {
 			return h.s.o.Chunks.Verify(ctx, r.Store, c.ID, r.Generation)

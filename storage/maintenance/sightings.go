@@ -13,31 +13,31 @@ import (
 type sightings[T any] struct {
 	most  int // remembered at once, about 100 bytes each; the rest is noted when these are gone
 	round uint64
-	of    map[honeyant.ChunkID]*sighting[T]
+	of    map[honeyant.ChunkID]*chunkObservation[T]
 }
 
-// sighting is one chunk.
-type sighting[T any] struct {
+// chunkObservation is what has been seen of one chunk.
+type chunkObservation[T any] struct {
 	since time.Time // when this leader first saw it
 	round uint64    // when it was last seen
 	notes T
 }
 
 func newSightings[T any](most int) *sightings[T] {
-	return &sightings[T]{most: most, of: map[honeyant.ChunkID]*sighting[T]{}}
+	return &sightings[T]{most: most, of: map[honeyant.ChunkID]*chunkObservation[T]{}}
 }
 
 // begin begins a round. One that breaks off is not ended.
 func (s *sightings[T]) begin() { s.round++ }
 
 // see notes that a chunk is on the list; nil if it is one too many.
-func (s *sightings[T]) see(id honeyant.ChunkID, now time.Time) *sighting[T] {
+func (s *sightings[T]) see(id honeyant.ChunkID, now time.Time) *chunkObservation[T] {
 	one := s.of[id]
 	if one == nil {
 		if len(s.of) >= s.most {
 			return nil
 		}
-		one = &sighting[T]{since: now}
+		one = &chunkObservation[T]{since: now}
 		s.of[id] = one
 	}
 	one.round = s.round
@@ -46,5 +46,5 @@ func (s *sightings[T]) see(id honeyant.ChunkID, now time.Time) *sighting[T] {
 
 // end forgets what the round has not seen.
 func (s *sightings[T]) end() {
-	maps.DeleteFunc(s.of, func(_ honeyant.ChunkID, one *sighting[T]) bool { return one.round != s.round })
+	maps.DeleteFunc(s.of, func(_ honeyant.ChunkID, one *chunkObservation[T]) bool { return one.round != s.round })
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/honeyant/honeyant/storage/chunk"
 )
 
-// stock is what the metadata say that each store holds, in the sums that the stores keep too. A
-// feed keeps it exact.
-type stock struct {
+// expectedSums is what the metadata say that each store holds, in the sums that the stores keep
+// too. A feed keeps it exact.
+type expectedSums struct {
 	feed feed
 
 	mu      sync.Mutex // guards what follows; the state machine waits for it
@@ -35,8 +35,8 @@ type expected struct {
 	replicas, bytes uint64
 }
 
-func (s *Service) openStock(ctx context.Context) (_ *stock, err error) {
-	k := &stock{of: map[honeyant.StoreID]*expected{}}
+func (s *Service) openStock(ctx context.Context) (_ *expectedSums, err error) {
+	k := &expectedSums{of: map[honeyant.StoreID]*expected{}}
 	if k.feed, err = s.follow(ctx, k.tell); err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func lists(c *meta.ChunkInfo, r honeyant.Replica) bool {
 	return c != nil && slices.ContainsFunc(c.Replicas, func(i record.ReplicaInfo) bool { return i.Replica == r })
 }
 
-func (k *stock) tell(before, after *meta.ChunkInfo) {
+func (k *expectedSums) tell(before, after *meta.ChunkInfo) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.book(before, ^uint64(0))
@@ -72,7 +72,7 @@ func (k *stock) tell(before, after *meta.ChunkInfo) {
 }
 
 // book adds a chunk (sign 1) or takes it away (-1, which wraps).
-func (k *stock) book(c *meta.ChunkInfo, sign uint64) {
+func (k *expectedSums) book(c *meta.ChunkInfo, sign uint64) {
 	if c == nil {
 		return
 	}
@@ -91,7 +91,7 @@ func (k *stock) book(c *meta.ChunkInfo, sign uint64) {
 	}
 }
 
-func (k *stock) store(id honeyant.StoreID) *expected {
+func (k *expectedSums) store(id honeyant.StoreID) *expected {
 	if k.of[id] == nil {
 		k.of[id] = &expected{}
 	}
@@ -99,7 +99,7 @@ func (k *stock) store(id honeyant.StoreID) *expected {
 }
 
 // with calls use with what a store should hold now, under the lock.
-func (k *stock) with(id honeyant.StoreID, use func(*expected)) {
+func (k *expectedSums) with(id honeyant.StoreID, use func(*expected)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	use(k.store(id))
@@ -107,7 +107,7 @@ func (k *stock) with(id honeyant.StoreID, use func(*expected)) {
 
 // watch returns the sums of a shelf. From now until the returned function is called, it notes the
 // sound replicas that come and go there.
-func (k *stock) watch(sh shelf) (all, sound uint64, touched func() map[suspect]bool) {
+func (k *expectedSums) watch(sh shelf) (all, sound uint64, touched func() map[suspect]bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	noted := map[suspect]bool{}

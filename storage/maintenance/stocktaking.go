@@ -33,7 +33,7 @@ const (
 //  3. Only then does it scan all chunks, once for all stores, to name the missing ones.
 type stocktaking struct {
 	v     *inventory
-	k     *stock
+	k     *expectedSums
 	m     *honeyant.Map
 	state InventoryState
 	bad   badItems

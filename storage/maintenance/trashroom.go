@@ -93,7 +93,7 @@ func (s *Service) RoomWanted() []honeyant.StoreID {
 }
 
 // admit refuses a copy that would make the trash yield. Otherwise call done after the copy.
-func (h *healer) admit(ctx context.Context, c *meta.ChunkInfo, v *verdict, target honeyant.StoreID) (done func(), err error) {
+func (h *healer) admit(ctx context.Context, c *meta.ChunkInfo, v *chunkPlan, target honeyant.StoreID) (done func(), err error) {
 	m := h.s.o.Map() // that of the verdict has aged in the queue
 	if m == nil {
 		return nil, honeyant.E("maintenance.heal", honeyant.NotLeader, "", nil)
@@ -118,7 +118,7 @@ func (h *healer) admit(ctx context.Context, c *meta.ChunkInfo, v *verdict, targe
 }
 
 // canWait reports whether a copy matters less than the trash.
-func (h *healer) canWait(m *honeyant.Map, v *verdict, target *honeyant.Store) bool {
+func (h *healer) canWait(m *honeyant.Map, v *chunkPlan, target *honeyant.Store) bool {
 	switch {
 	case target.IsBucket() || target.Far: // the trash does not yield to these
 		return false

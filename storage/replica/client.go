@@ -257,19 +257,19 @@ func (c *Client) gaveUp(ctx context.Context, p *peer) {
 	}
 }
 
-// patience is the deadline for a server's reply. It restarts whenever the server says that it is
-// waiting for data, because a slow link is not the store's fault.
-type patience struct {
+// replyDeadline bounds the wait for a server's reply. It restarts whenever the server says that it
+// is waiting for data, because a slow link is not the store's fault.
+type replyDeadline struct {
 	limit time.Duration
 	end   time.Time
 	from  *forwarding // the data's source if this node forwards it, or nil
 }
 
-func newPatience(limit time.Duration) *patience {
-	return &patience{limit: limit, end: time.Now().Add(limit)}
+func newPatience(limit time.Duration) *replyDeadline {
+	return &replyDeadline{limit: limit, end: time.Now().Add(limit)}
 }
 
-func (p *patience) heard(wants bool) {
+func (p *replyDeadline) heard(wants bool) {
 	if wants {
 		p.end = time.Now().Add(p.limit)
 	}
@@ -280,7 +280,7 @@ func (p *patience) heard(wants bool) {
 
 // await reads messages until msgReady, msgDone or msgFault. It returns a fault as a remoteError. A
 // working server sends something at least every quarter of Silence [P4].
-func (c *Client) await(s *stream, node honeyant.NodeID, p *patience) (messageKind, []byte, error) {
+func (c *Client) await(s *stream, node honeyant.NodeID, p *replyDeadline) (messageKind, []byte, error) {
 	for {
 		if err := s.wait(min(c.o.Silence, time.Until(p.end))); err != nil {
 			return 0, nil, err

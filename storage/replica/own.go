@@ -19,16 +19,16 @@ const ownReads = 32
 type ownStore struct {
 	reads *syncx.StallGuard
 	// Reads give up much sooner than writes, so a slow read must not cost a chunk its replica.
-	slowRead, slowWrite moment
+	slowRead, slowWrite atomicTime
 	stuckWrites         atomic.Int32 // that have timed out, and not ended
 }
 
-// moment is when something last happened. Safe for concurrent use.
-type moment struct{ at atomic.Pointer[time.Time] }
+// atomicTime is when something last happened. Safe for concurrent use.
+type atomicTime struct{ at atomic.Pointer[time.Time] }
 
-func (m *moment) note() { m.at.Store(new(time.Now())) }
+func (m *atomicTime) note() { m.at.Store(new(time.Now())) }
 
-func (m *moment) within(d time.Duration) bool {
+func (m *atomicTime) within(d time.Duration) bool {
 	at := m.at.Load()
 	return at != nil && time.Since(*at) < d
 }

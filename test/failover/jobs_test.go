@@ -60,7 +60,7 @@ func (s *shop) install() {
 // addDue adds a job that has been due for a moment.
 func (s *shop) addDue(name, script string) spec.JobID {
 	id, now := spec.JobID{App: "shop", Name: name}, time.Now().UTC()
-	s.put(id.Key(), spec.Job{ID: id, Schedule: now.Format("4 15 * * *"), Since: now.Add(-time.Hour), Command: []string{"sh", "-c", script}})
+	s.put(id.Key(), spec.Job{JobID: id, Schedule: now.Format("4 15 * * *"), Since: now.Add(-time.Hour), Command: []string{"sh", "-c", script}})
 	return id
 }
 

@@ -74,7 +74,7 @@ func (f *farColony) expectSelects(source buckets.Source, s retention.Selector, n
 // expectListed checks the list from the bucket, and that of the colony.
 func (f *farColony) expectListed(source buckets.Source, kept []retention.PointStatus, trusted time.Time) {
 	f.TB.Helper()
-	r, err := buckets.Survey(f.TB.Context(), source)
+	r, err := buckets.Scan(f.TB.Context(), source)
 	f.must(err)
 	defer r.Close()
 	listed := map[uint32]bool{}

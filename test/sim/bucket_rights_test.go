@@ -176,7 +176,7 @@ func TestGuidePoliciesAllowWhatTheColonyAsks(t *testing.T) {
 		f.must(err)
 		source.At = time.Now()
 		f.hide("c/")
-		r, err := buckets.Survey(f.TB.Context(), buckets.Source{Location: source.Location, Credentials: source.Credentials, Key: source.Key, Transport: reads})
+		r, err := buckets.Scan(f.TB.Context(), buckets.Source{Location: source.Location, Credentials: source.Credentials, Key: source.Key, Transport: reads})
 		f.must(err)
 		r.Close()
 		f.readAll(f.Rebuild(source))

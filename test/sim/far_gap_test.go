@@ -67,7 +67,7 @@ func (f *farColony) spoil(name string) {
 // expectIncompleteListed checks that `backup find` marks just the points after the complete one.
 func expectIncompleteListed(f *farColony, source buckets.Source, complete time.Time) {
 	f.TB.Helper()
-	r, err := buckets.Survey(f.TB.Context(), source)
+	r, err := buckets.Scan(f.TB.Context(), source)
 	f.must(err)
 	defer r.Close()
 	found := daemon.VerifyBackups(r.Backups)

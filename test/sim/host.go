@@ -154,9 +154,9 @@ func (h *Host) dialJoin(ctx context.Context, from *memnet.Node, addr string, pin
 	return conn, ca, err
 }
 
-func (h *Host) place() (daemon.Place, error) {
+func (h *Host) place() (daemon.NodeOptions, error) {
 	if err := os.MkdirAll(h.dir, 0o700); err != nil {
-		return daemon.Place{}, err
+		return daemon.NodeOptions{}, err
 	}
 	cfg := config.Default()
 	cfg.Dir, cfg.Name, cfg.Listen = h.dir, h.ID.String(), h.Addr
@@ -170,7 +170,7 @@ func (h *Host) place() (daemon.Place, error) {
 		h.c.o.Tune(cfg)
 	}
 	h.stores = len(cfg.Stores)
-	return daemon.Place{Dir: h.dir, Parts: h.parts()}, config.Write(h.dir, cfg)
+	return daemon.NodeOptions{Dir: h.dir, Parts: h.parts()}, config.Write(h.dir, cfg)
 }
 
 func (h *Host) init() error {

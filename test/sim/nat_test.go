@@ -240,7 +240,7 @@ func TestOnlyRelayIsReplaced(t *testing.T) {
 
 func TestFirstMachineCannotBeBehindNAT(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
-	_, err := daemon.Init(t.Context(), daemon.Place{Dir: dir, Listen: "127.0.0.1:1", Advertise: "nat"})
+	_, err := daemon.Init(t.Context(), daemon.NodeOptions{Dir: dir, Listen: "127.0.0.1:1", Advertise: "nat"})
 	if _, left := os.Stat(config.Layout(dir).ConfigFile()); !errors.Is(err, honeyant.Invalid) || left == nil {
 		t.Errorf("%v; its configuration: %v", err, left)
 	}

@@ -100,7 +100,7 @@ func (h *Host) restoreFromBucket(s buckets.Source) (api.BackupFound, error) {
 	if err != nil {
 		return api.BackupFound{}, err
 	}
-	return daemon.RestoreFromBucket(h.c.TB.Context(), daemon.Place{Dir: h.dir, Parts: h.parts()}, source, chosen)
+	return daemon.RestoreFromBucket(h.c.TB.Context(), daemon.NodeOptions{Dir: h.dir, Parts: h.parts()}, source, chosen)
 }
 
 // Rebuild restores a bucket's newest backup on a new machine, and starts it.

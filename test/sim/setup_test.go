@@ -20,7 +20,7 @@ func keeperOn(c *sim.Cluster, id honeyant.NodeID) *setup.Store {
 	ask := func(_ context.Context, method string, params, result any) error {
 		return c.Host(id).Command(method, params, result)
 	}
-	return setup.NewStore(setup.Options{Self: id, Places: setup.Places{Node: dir, Gateway: dir, Units: dir}, Ask: ask})
+	return setup.NewStore(setup.Options{Self: id, Places: setup.Dirs{Node: dir, Gateway: dir, Units: dir}, Ask: ask})
 }
 
 func TestAMemberGetsTheUsersOfALostMachineOnly(t *testing.T) {

@@ -160,7 +160,7 @@ func TestTheSitesOfADeadMachineAreNamed(t *testing.T) {
 		h := c.Leader()
 		mustAll(c, os.WriteFile(filepath.Join(h.Dir(), filepath.Base(setup.Sites)), []byte(`[{"site":["own.org"],"root":"/srv"}]`), 0o600))
 		gateways.set([]spec.SiteReport{{Name: "own.org", Local: true}}, h.ID)
-		keeper := setup.NewStore(setup.Options{Self: h.ID, Places: setup.Places{Node: h.Dir(), Gateway: h.Dir(), Units: h.Dir()}, Ask: h.Node().Command})
+		keeper := setup.NewStore(setup.Options{Self: h.ID, Places: setup.Dirs{Node: h.Dir(), Gateway: h.Dir(), Units: h.Dir()}, Ask: h.Node().Command})
 		mustAll(c, keeper.Save(context.Background()))
 		s := awaitHeadline(c, "But 1 site may not.")
 		if s.Health != "ok" || s.CanLose != 1 || !strings.Contains(s.Stranded(h.ID.String()), "own.org") {

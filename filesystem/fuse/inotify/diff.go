@@ -17,8 +17,8 @@ import (
 // change is an inode that has come into a directory, has left it, or has another name there.
 type change struct {
 	entry
-	from place  // zero if the watchers have not seen it
-	name string // "" if it has left
+	from watchedName // zero if the watchers have not seen it
+	name string      // "" if it has left
 
 	waits bool // study has put it off
 
@@ -38,7 +38,7 @@ func (t *Tracker) diff(n *node, now map[string]entry) (plan []change) {
 	for _, name := range left {
 		// A replaced file raises no IN_DELETE, as after a rename: many programs then stop watching.
 		if e, replaced := now[name]; !replaced || e.isDir() || entries[name].isDir() {
-			plan = append(plan, change{entry: entries[name], from: place{n, name}})
+			plan = append(plan, change{entry: entries[name], from: watchedName{n, name}})
 		}
 	}
 	var rename func(from string)
@@ -46,7 +46,7 @@ func (t *Tracker) diff(n *node, now map[string]entry) (plan []change) {
 		if to, waits := goes[from]; waits {
 			delete(goes, from)
 			rename(to)
-			plan = append(plan, change{entry: entries[from], from: place{n, from}, name: to})
+			plan = append(plan, change{entry: entries[from], from: watchedName{n, from}, name: to})
 		}
 	}
 	for _, from := range slices.Sorted(maps.Keys(goes)) {
@@ -126,7 +126,7 @@ func (t *Tracker) apply(n *node, plan []change) {
 }
 
 // overtaken reports whether a name of a change has been in use since it was planned. mu is held.
-func (c *change) overtaken(n *node, home place) bool {
+func (c *change) overtaken(n *node, home watchedName) bool {
 	if other := c.from.dir; other != nil && other != n {
 		return n.names.touched[c.name] > 0 || home != c.from || other.names.busy[c.from.name] > 0
 	}
@@ -163,7 +163,7 @@ func (t *Tracker) arrive(n *node, c *change) (events []Event) {
 		events = append(events, move)
 	}
 	if c.how != unix.IN_MOVED_TO || n.watch.NoMoves {
-		events = append(events, c.event(unix.IN_CREATE, place{n, c.name}))
+		events = append(events, c.event(unix.IN_CREATE, watchedName{n, c.name}))
 	}
 	if c.how&unix.IN_MOVED_TO == 0 && n.watch.OnlyMoves && c.kind != honeyant.ModeFile {
 		move.Dir, move.Name = n.ino, movedFrom
@@ -172,7 +172,7 @@ func (t *Tracker) arrive(n *node, c *change) (events []Event) {
 	return events
 }
 
-func (e entry) event(mask uint32, at place) Event {
+func (e entry) event(mask uint32, at watchedName) Event {
 	return Event{Mask: mask, Dir: at.dir.ino, Name: at.name, Ino: e.ino, Mode: e.kind}
 }
 

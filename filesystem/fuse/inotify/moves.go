@@ -85,16 +85,16 @@ func (t *Tracker) holdDepartures(n *node, now map[string]entry) {
 
 // origin returns the place in another watched directory from which an inode may have moved. A file
 // is rather deleted and created than moved unheard. mu is held.
-func (t *Tracker) origin(n *node, e entry) place {
+func (t *Tracker) origin(n *node, e entry) watchedName {
 	from, ok := t.homes[e.ino]
 	if !ok || from.dir == n || !e.isDir() && (n.watch.NoMoves || from.dir.watch.NoMoves) {
-		return place{}
+		return watchedName{}
 	}
 	return from
 }
 
 // hasLost reports whether the name no longer leads to ino.
-func (p place) hasLost(ctx context.Context, s Source, ino honeyant.Ino) bool {
+func (p watchedName) hasLost(ctx context.Context, s Source, ino honeyant.Ino) bool {
 	a, err := s.Lookup(ctx, p.dir.ino, p.name)
 	return leadsElsewhere(&a, err, ino)
 }
@@ -109,7 +109,7 @@ func (t *Tracker) study(ctx context.Context, n *node, plan []change) {
 			c.how, c.since = t.cameHow(ctx, n, c.name)
 		case c.isDir() || c.name == "" || c.from.dir == nil:
 		case c.from.dir != n && !c.from.hasLost(ctx, t.o.Source, c.ino): // a further link
-			c.from = place{}
+			c.from = watchedName{}
 		default:
 			c.waits = t.awaitsClose(ctx, c)
 		}
@@ -138,7 +138,7 @@ func (t *Tracker) awaitsClose(ctx context.Context, c *change) bool {
 
 // followed returns the moved file, if it is followed under its old name. mu is held.
 func (t *Tracker) followed(c *change) *node {
-	if file := t.nodes[c.ino]; file != nil && (place{file.dir, file.name}) == c.from {
+	if file := t.nodes[c.ino]; file != nil && (watchedName{file.dir, file.name}) == c.from {
 		return file
 	}
 	return nil
@@ -226,7 +226,7 @@ func (t *Tracker) move(n *node, c *change) (events []Event) {
 		events = append(events, c.event(unix.IN_DELETE, c.from))
 	}
 	if source != n && n.watch.NoMoves {
-		events = append(events, c.event(unix.IN_CREATE, place{n, c.name}))
+		events = append(events, c.event(unix.IN_CREATE, watchedName{n, c.name}))
 	}
 	return events
 }

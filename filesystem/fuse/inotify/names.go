@@ -30,8 +30,8 @@ type entry struct {
 
 func (e entry) isDir() bool { return e.kind == honeyant.ModeDir }
 
-// place is a name in a watched directory.
-type place struct {
+// watchedName is a name in a watched directory.
+type watchedName struct {
 	dir  *node
 	name string
 }
@@ -153,7 +153,7 @@ func (t *Tracker) setName(n *node, name string, e entry) {
 		file.dir, file.astray = nil, false
 		t.release(file)
 	}
-	if t.homes[old.ino] == (place{n, name}) {
+	if t.homes[old.ino] == (watchedName{n, name}) {
 		delete(t.homes, old.ino)
 	}
 	if had {
@@ -161,7 +161,7 @@ func (t *Tracker) setName(n *node, name string, e entry) {
 		t.size--
 	}
 	if e.ino != 0 {
-		entries[name], t.homes[e.ino] = e, place{n, name}
+		entries[name], t.homes[e.ino] = e, watchedName{n, name}
 		t.size++
 	}
 }

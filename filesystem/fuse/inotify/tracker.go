@@ -67,7 +67,7 @@ type Tracker struct {
 	// because recalls take it.
 	mu      sync.Mutex
 	nodes   map[honeyant.Ino]*node
-	homes   map[honeyant.Ino]place // a name of each inode in the watched directories
+	homes   map[honeyant.Ino]watchedName // a name of each inode in the watched directories
 	watches Watches
 	shares  map[Watcher]int
 	dirty   map[*node]struct{}  // to be read in the next round
@@ -92,7 +92,7 @@ func NewTracker(o Options) *Tracker {
 	t := &Tracker{
 		o: o, began: time.Now(), wake: make(chan struct{}, 1), found: o.Since,
 		nodes: map[honeyant.Ino]*node{}, dirty: map[*node]struct{}{}, later: map[*node]time.Time{},
-		homes: map[honeyant.Ino]place{}, arrivals: arrivals{},
+		homes: map[honeyant.Ino]watchedName{}, arrivals: arrivals{},
 	}
 	if t.own.seed = maphash.MakeSeed(); !o.Since.IsZero() {
 		t.alertUntil = time.Now().Add(cacheLife)

@@ -23,19 +23,19 @@ const (
 
 // pace is a pool's measurement of the upload throughput.
 type pace struct {
-	target time.Duration // see Pace; 0 if the pool is not paced
-	trips  [16]trip      // a ring of the latest uploads
-	trip   int           // index of the oldest
+	target time.Duration    // see Pace; 0 if the pool is not paced
+	trips  [16]uploadSample // a ring of the latest uploads
+	trip   int              // index of the oldest
 }
 
-// trip is a completed upload.
-type trip struct {
+// uploadSample is a completed upload.
+type uploadSample struct {
 	since, until time.Time
 	bytes        int64
 }
 
 // after returns how many of the bytes were sent after the time at, assuming a steady rate.
-func (t *trip) after(at time.Time) int64 {
+func (t *uploadSample) after(at time.Time) int64 {
 	if !t.until.After(at) {
 		return 0
 	}
@@ -58,7 +58,7 @@ func (p *Pool) Carried(bytes int, since time.Time) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := trip{since, time.Now(), int64(bytes)}
+	now := uploadSample{since, time.Now(), int64(bytes)}
 	carried := now.bytes
 	for i := range p.trips {
 		carried += p.trips[i].after(since)

@@ -87,8 +87,8 @@ type Close struct {
 // Bytes returns the size of the close.
 func (c *Close) Bytes() int64 { return c.Dirty + c.Started.Packed + c.Started.Streamed }
 
-// Verdict is the answer to a Close.
-type Verdict struct {
+// Decision is the answer to a Close.
+type Decision struct {
 	Fits        bool
 	StartClosed bool // the writeback of all closed files is due
 
@@ -100,7 +100,7 @@ type Verdict struct {
 
 // Judge decides whether a close may return. One that has waited lets the line run low first, so
 // that the next files share a chunk.
-func (l *Line) Judge(c Close) Verdict {
+func (l *Line) Judge(c Close) Decision {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now, waited := time.Now(), !c.Since.IsZero()
@@ -127,12 +127,12 @@ func (l *Line) Judge(c Close) Verdict {
 	little := closed+others.Packed+c.Bytes() <= leastWindow && others.Streams < l.slots
 	if little || inTime && !lingers && (low || !waited) {
 		batch := closed > 0 && r != firstRate && r.timeFor(others.Dirty+c.Dirty) >= window/2
-		return Verdict{Fits: true, StartClosed: batch}
+		return Decision{Fits: true, StartClosed: batch}
 	}
 	if l.moved == nil {
 		l.moved = make(chan struct{})
 	}
-	v := Verdict{StartClosed: others.Dirty > 0, Moved: l.moved, Pause: restPoll}
+	v := Decision{StartClosed: others.Dirty > 0, Moved: l.moved, Pause: restPoll}
 	gone := others.Dirty == 0 && r.timeFor(closed)-credit <= l.latency
 	crowded := closed > 0 && shared && r.timeFor(l.ahead(others, c.Dirty))-credit > 2*l.latency
 	v.StartOwn = gone && !crowded || waited && now.Sub(c.Since) >= l.window(slack)

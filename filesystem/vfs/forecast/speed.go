@@ -43,12 +43,12 @@ type speed struct {
 	busy     time.Time // since when there have been any
 	progress time.Time // that, or the last success
 
-	trips [32]trip // a ring
-	last  int      // index of the newest
+	trips [32]uploadSample // a ring
+	last  int              // index of the newest
 }
 
-// trip is a successful upload.
-type trip struct {
+// uploadSample is a successful upload.
+type uploadSample struct {
 	bytes int64
 	took  time.Duration
 	ended time.Time
@@ -97,7 +97,7 @@ func (l *Line) End(began time.Time, bytes int64, stored bool) {
 	l.progress = time.Now()
 	took := l.progress.Sub(began)
 	l.last = (l.last + 1) % len(l.trips)
-	l.trips[l.last] = trip{bytes, took, l.progress}
+	l.trips[l.last] = uploadSample{bytes, took, l.progress}
 	l.latency = min(l.latency, took)
 	if bytes >= LargeUpload {
 		l.largeTook = took
@@ -111,7 +111,7 @@ func (l *Line) End(began time.Time, bytes int64, stored bool) {
 // shownSince returns the rate of the uploads that have ended since one began. Their time counts
 // from the success before them.
 func (s *speed) shownSince(began time.Time) (shown rate) {
-	back := func(n int) *trip { return &s.trips[(s.last+len(s.trips)-n)%len(s.trips)] }
+	back := func(n int) *uploadSample { return &s.trips[(s.last+len(s.trips)-n)%len(s.trips)] }
 	count := 1
 	for count < len(s.trips)-1 && back(count).ended.After(began) {
 		count++

@@ -30,7 +30,7 @@ type applier struct {
 	mu       *syncx.SpinMutex // the State's lock
 	journal  *journal
 	requests *requests
-	held     *holdings
+	held     *heldInodes
 	watchers *watchers
 	usage    *usage
 	taker    *taker

@@ -23,7 +23,7 @@ import (
 type cache struct {
 	max      int64 // approximate limit in bytes
 	volume   honeyant.VolumeID
-	held     *holdings // answers for the inodes that are held exclusively
+	held     *heldInodes // answers for the inodes that are held exclusively
 	watchers *watchers
 	requests *requests
 	usage    *usage
@@ -58,7 +58,7 @@ const (
 	xattrCost = 64
 )
 
-func newCache(o *Options, held *holdings, ws *watchers, q *requests, us *usage) *cache {
+func newCache(o *Options, held *heldInodes, ws *watchers, q *requests, us *usage) *cache {
 	return &cache{
 		max: o.CacheMemory, volume: o.Volume, held: held, watchers: ws, requests: q, usage: us, mu: held.mu,
 		inodes: map[honeyant.Ino]*cachedInode{}, busy: map[honeyant.Ino]int{},

@@ -4,7 +4,7 @@ import "github.com/honeyant/honeyant"
 
 // Unconfigured reports whether a directory is held, and has no policy, quota or trash time of its
 // own. Setting one recalls the lease.
-func (h *holdings) Unconfigured(dir honeyant.Ino) bool {
+func (h *heldInodes) Unconfigured(dir honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.owner == nil || !h.shadow.Holds(dir) || !h.leasesValid(h.owner) {

@@ -37,7 +37,7 @@ type keptPage struct {
 }
 
 // noteRead records that other machines want only to read recalled inodes.
-func (h *holdings) noteRead(files []lease.OpenFile) {
+func (h *heldInodes) noteRead(files []lease.OpenFile) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, f := range files {
@@ -47,7 +47,7 @@ func (h *holdings) noteRead(files []lease.OpenFile) {
 
 // onlyRead reports whether others want only to read all the inodes, and forgets that.
 // mu is held.
-func (h *holdings) onlyRead(inos []honeyant.Ino) bool {
+func (h *heldInodes) onlyRead(inos []honeyant.Ino) bool {
 	all := true
 	for _, ino := range inos {
 		all = all && h.read[ino]
@@ -57,7 +57,7 @@ func (h *holdings) onlyRead(inos []honeyant.Ino) bool {
 }
 
 // copyState returns the state of the held inodes among inos. mu is held.
-func (h *holdings) copyState(inos []honeyant.Ino) (kept []keptInode) {
+func (h *heldInodes) copyState(inos []honeyant.Ino) (kept []keptInode) {
 	for _, ino := range inos {
 		i, ok := h.shadow.Inode(h.volume, ino)
 		if !ok || i.Attr.Nlink == 0 {

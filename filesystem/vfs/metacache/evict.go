@@ -36,7 +36,7 @@ type evictor struct {
 	o        *Options
 	mu       *syncx.SpinMutex // the State's lock
 	journal  *journal
-	held     *holdings
+	held     *heldInodes
 	cache    *cache
 	watchers *watchers
 	returner *returner

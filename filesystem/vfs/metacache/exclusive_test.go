@@ -98,11 +98,11 @@ func TestHoldings(t *testing.T) {
 	inFakeTime(t, "keep an inode until its changes are flushed", func(t *testing.T) {
 		m := newMachine(t)
 		ino := m.create("a")
-		if h := m.holdings; !h.Private(ino) || !h.MadeHere(ino) || h.MadeHere(root) || h.drop(m.s, []honeyant.Ino{ino}) {
+		if h := m.heldInodes; !h.Private(ino) || !h.MadeHere(ino) || h.MadeHere(root) || h.drop(m.s, []honeyant.Ino{ino}) {
 			t.Fatal("want a private new file that cannot be dropped")
 		}
 		m.flushNow()
-		if !m.holdings.drop(m.s, []honeyant.Ino{ino}) || m.Keeps(ino) {
+		if !m.heldInodes.drop(m.s, []honeyant.Ino{ino}) || m.Keeps(ino) {
 			t.Error("kept after the flush")
 		}
 	})

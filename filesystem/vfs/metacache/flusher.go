@@ -12,7 +12,7 @@ type flusher struct {
 	o        *Options
 	journal  *journal
 	requests *requests
-	held     *holdings
+	held     *heldInodes
 	cache    *cache
 	usage    *usage
 	returner *returner

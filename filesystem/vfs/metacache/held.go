@@ -17,9 +17,9 @@ import (
 // deleted or the session's leases are gone. A read that goes to the leader first flushes the
 // changes that it could see.
 
-// holdings is the state under exclusive leases: which inodes are held, their records, and which
+// heldInodes is the state under exclusive leases: which inodes are held, their records, and which
 // leases are on their way in or out. It sends no request.
-type holdings struct {
+type heldInodes struct {
 	volume  honeyant.VolumeID
 	files   Files
 	credit  meta.Spender
@@ -45,14 +45,14 @@ type holdings struct {
 	diverged map[honeyant.Ino]bool // unleased inodes with a conflict; they take no more commits
 }
 
-func newHoldings(o *Options, j *journal) *holdings {
-	h := &holdings{volume: o.Volume, files: o.Files, credit: o.Credit, journal: j, mu: j.mu, taking: map[honeyant.Ino]chan struct{}{}, opening: map[honeyant.Ino]bool{}}
+func newHoldings(o *Options, j *journal) *heldInodes {
+	h := &heldInodes{volume: o.Volume, files: o.Files, credit: o.Credit, journal: j, mu: j.mu, taking: map[honeyant.Ino]chan struct{}{}, opening: map[honeyant.Ino]bool{}}
 	h.clear()
 	return h
 }
 
 // clear discards the held state. mu is held.
-func (h *holdings) clear() {
+func (h *heldInodes) clear() {
 	h.shadow = meta.NewShadow(h.volume, h.files.IsOpen, h.inodes.take)
 	h.shadow.Credit = h.credit
 	h.unleased = map[honeyant.Ino]bool{}
@@ -65,7 +65,7 @@ func (h *holdings) clear() {
 }
 
 // leasesValid reports whether s is the owner and its exclusive leases may be used. mu is held.
-func (h *holdings) leasesValid(s *session.Session) bool {
+func (h *heldInodes) leasesValid(s *session.Session) bool {
 	if h.owner != s || !s.Exclusive || s.Over() || h.journal.carrying() {
 		return false
 	}
@@ -74,7 +74,7 @@ func (h *holdings) leasesValid(s *session.Session) bool {
 }
 
 // Holds reports whether an inode is held exclusively.
-func (h *holdings) Holds(ino honeyant.Ino) bool {
+func (h *heldInodes) Holds(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.owner != nil && h.shadow.Holds(ino) && h.leasesValid(h.owner)
@@ -82,28 +82,28 @@ func (h *holdings) Holds(ino honeyant.Ino) bool {
 
 // Private reports whether a file is held and nobody else uses it, so that close, unlock and append
 // need not commit. Silent machines may still have it open.
-func (h *holdings) Private(ino honeyant.Ino) bool {
+func (h *heldInodes) Private(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.owner != nil && h.shadow.Holds(ino) && !h.shadow.UsedElsewhere(ino) && h.leasesValid(h.owner)
 }
 
 // OpenElsewhere reports whether other machines, also silent ones, may have a held file open.
-func (h *holdings) OpenElsewhere(ino honeyant.Ino) bool {
+func (h *heldInodes) OpenElsewhere(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.shadow.Shared(ino)
 }
 
 // Settled reports whether a file is Private under session s, and the leader has all its records.
-func (h *holdings) Settled(s *session.Session, ino honeyant.Ino) bool {
+func (h *heldInodes) Settled(s *session.Session, ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.shadow.Holds(ino) && !h.shadow.UsedElsewhere(ino) && h.leasesValid(s) && h.journal.pending[ino] == 0
 }
 
 // PrivateAttr is Private, but also returns the file's attributes.
-func (h *holdings) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
+func (h *heldInodes) PrivateAttr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	a, held := h.attr(ino)
@@ -120,7 +120,7 @@ const (
 )
 
 // FlushFor calls Flush unless the need is met. Only SharedFile uses ino.
-func (h *holdings) FlushFor(ctx context.Context, need Need, ino honeyant.Ino) error {
+func (h *heldInodes) FlushFor(ctx context.Context, need Need, ino honeyant.Ino) error {
 	h.mu.Lock()
 	j := h.journal
 	met := need == SharedFile && (j.pending[ino] == 0 || !h.shadow.UsedElsewhere(ino)) ||
@@ -134,7 +134,7 @@ func (h *holdings) FlushFor(ctx context.Context, need Need, ino honeyant.Ino) er
 }
 
 // HoldsAt reports whether an inode is held exclusively and has the given Version.
-func (h *holdings) HoldsAt(ino honeyant.Ino, version uint64) bool {
+func (h *heldInodes) HoldsAt(ino honeyant.Ino, version uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.owner != nil && h.shadow.Holds(ino) && h.shadow.Version(ino) == version && h.leasesValid(h.owner)
@@ -142,7 +142,7 @@ func (h *holdings) HoldsAt(ino honeyant.Ino, version uint64) bool {
 
 // TakesCommits reports whether the journal accepts commits for an inode. Unlike Holds, it is still
 // true while the lease is being returned.
-func (h *holdings) TakesCommits(ino honeyant.Ino) bool {
+func (h *heldInodes) TakesCommits(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.owner != nil && h.shadow.Has(ino) && h.leasesValid(h.owner)
@@ -150,7 +150,7 @@ func (h *holdings) TakesCommits(ino honeyant.Ino) bool {
 
 // attr returns the attributes of an inode that is held exclusively and is not being returned. mu is
 // held.
-func (h *holdings) attr(ino honeyant.Ino) (honeyant.Attr, bool) {
+func (h *heldInodes) attr(ino honeyant.Ino) (honeyant.Attr, bool) {
 	if h.owner == nil || !h.leasesValid(h.owner) {
 		return honeyant.Attr{}, false
 	}
@@ -159,14 +159,14 @@ func (h *holdings) attr(ino honeyant.Ino) (honeyant.Attr, bool) {
 
 // has reports whether the journal, rather than the cache, answers for an inode. It does if the
 // inode is held, or was deleted locally and the leader may not know that yet. mu is held.
-func (h *holdings) has(ino honeyant.Ino) bool {
+func (h *heldInodes) has(ino honeyant.Ino) bool {
 	_, based := h.base[ino]
 	return based || h.shadow.Has(ino) || h.journal.pending[ino] > 0
 }
 
 // Keeps reports whether an inode is held, or was deleted locally and the leader may not know that
 // yet.
-func (h *holdings) Keeps(ino honeyant.Ino) bool {
+func (h *heldInodes) Keeps(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.has(ino)
@@ -174,20 +174,20 @@ func (h *holdings) Keeps(ino honeyant.Ino) bool {
 
 // deleted reports whether an inode was deleted locally and the leader may not know that yet. mu is
 // held.
-func (h *holdings) deleted(ino honeyant.Ino) bool {
+func (h *heldInodes) deleted(ino honeyant.Ino) bool {
 	_, based := h.base[ino]
 	return (based || h.journal.pending[ino] > 0) && !h.shadow.Has(ino)
 }
 
 // isUnreturned reports whether the leader may still list a lease that this volume has stopped
 // using. mu is held.
-func (h *holdings) isUnreturned(ino honeyant.Ino) bool {
+func (h *heldInodes) isUnreturned(ino honeyant.Ino) bool {
 	return h.unreturned[ino] > 0
 }
 
 // clearUnreturned is called when the leader has the leases back, or the session is over. mu is
 // held.
-func (h *holdings) clearUnreturned(inos []honeyant.Ino) {
+func (h *heldInodes) clearUnreturned(inos []honeyant.Ino) {
 	for _, ino := range inos {
 		h.unreturned[ino]--
 		if h.unreturned[ino] <= 0 {
@@ -198,7 +198,7 @@ func (h *holdings) clearUnreturned(inos []honeyant.Ino) {
 
 // drop removes inodes from the held state. If any has pending records, it removes none and returns
 // false. mu is held.
-func (h *holdings) drop(s *session.Session, inos []honeyant.Ino) bool {
+func (h *heldInodes) drop(s *session.Session, inos []honeyant.Ino) bool {
 	if h.owner != s {
 		return true
 	}
@@ -217,7 +217,7 @@ func (h *holdings) drop(s *session.Session, inos []honeyant.Ino) bool {
 }
 
 // MadeHere reports whether this session's journal created an inode.
-func (h *holdings) MadeHere(ino honeyant.Ino) bool {
+func (h *heldInodes) MadeHere(ino honeyant.Ino) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.ContainsFunc(h.inodes.ranges, func(r inodeRange) bool { return ino >= r.from && ino < r.to })
@@ -226,14 +226,14 @@ func (h *holdings) MadeHere(ino honeyant.Ino) bool {
 // openable returns the attributes of a held inode. ok is false if the inode must be opened at the
 // leader. That includes an unlinked inode, which the leader may delete because its record says that
 // nobody has it open (allClosed). mu is held.
-func (h *holdings) openable(ino honeyant.Ino) (a honeyant.Attr, ok bool) {
+func (h *heldInodes) openable(ino honeyant.Ino) (a honeyant.Attr, ok bool) {
 	a, ok = h.attr(ino)
 	return a, ok && a.Nlink > 0
 }
 
 // PolicyAt returns the directory whose policy applies to a held inode, or 0 for the volume's
 // default.
-func (h *holdings) PolicyAt(ino honeyant.Ino) (honeyant.Ino, bool) {
+func (h *heldInodes) PolicyAt(ino honeyant.Ino) (honeyant.Ino, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.shadow.PolicyAt(ino)
@@ -241,7 +241,7 @@ func (h *holdings) PolicyAt(ino honeyant.Ino) (honeyant.Ino, bool) {
 
 // child returns the inode of a name in a held directory, or 0 if the name does not exist. ok is
 // false if the directory is not held, or that part of it has not been fetched. mu is held.
-func (h *holdings) child(dir honeyant.Ino, name string) (ino honeyant.Ino, ok bool) {
+func (h *heldInodes) child(dir honeyant.Ino, name string) (ino honeyant.Ino, ok bool) {
 	if h.owner == nil || !h.shadow.Holds(dir) || !h.shadow.Knows(dir, name) || !h.leasesValid(h.owner) {
 		return 0, false
 	}
@@ -252,7 +252,7 @@ func (h *holdings) child(dir honeyant.Ino, name string) (ino honeyant.Ino, ok bo
 // Renamed returns the file that a rename moves, or 0 if it is not known locally. exposed is true if
 // other machines may see the file under its new name, if it replaces an entry, or if it enters
 // another quota.
-func (h *holdings) Renamed(op *meta.Rename) (source honeyant.Ino, exposed bool) {
+func (h *heldInodes) Renamed(op *meta.Rename) (source honeyant.Ino, exposed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	source, _, _ = h.shadow.Child(op.OldParent, op.OldName)
@@ -266,7 +266,7 @@ func (h *holdings) Renamed(op *meta.Rename) (source honeyant.Ino, exposed bool) 
 // ForgetExtents drops the extents of a held file, so that they are fetched from the leader. Call it
 // when their chunks are gone. Repacking and healing move data without changing the file, so they
 // recall no lease.
-func (h *holdings) ForgetExtents(ctx context.Context, ino honeyant.Ino) {
+func (h *heldInodes) ForgetExtents(ctx context.Context, ino honeyant.Ino) {
 	for {
 		h.mu.Lock()
 		held := h.shadow.Has(ino)
@@ -282,7 +282,7 @@ func (h *holdings) ForgetExtents(ctx context.Context, ino honeyant.Ino) {
 }
 
 // clearReturning removes the returning mark from inodes. mu is held.
-func (h *holdings) clearReturning(inos []honeyant.Ino) {
+func (h *heldInodes) clearReturning(inos []honeyant.Ino) {
 	for _, ino := range inos {
 		h.returning[ino]--
 		if h.returning[ino] <= 0 {
@@ -294,7 +294,7 @@ func (h *holdings) clearReturning(inos []honeyant.Ino) {
 
 // allClosed reports whether the inodes that lost their last name are neither open here nor shared
 // with other machines. mu is held.
-func (h *holdings) allClosed(touched []keys.Touched) bool {
+func (h *heldInodes) allClosed(touched []keys.Touched) bool {
 	for _, t := range touched {
 		if !t.Changed {
 			continue
@@ -308,7 +308,7 @@ func (h *holdings) allClosed(touched []keys.Touched) bool {
 
 // dropUnlinked drops a file that the leader will delete with its last name. The shadow keeps an
 // orphan if it lacks the extents, and would accept changes that the leader refuses. mu is held.
-func (h *holdings) dropUnlinked(touched []keys.Touched) {
+func (h *heldInodes) dropUnlinked(touched []keys.Touched) {
 	for _, t := range touched {
 		// An inode with marks becomes an orphan at the leader too.
 		if i, ok := h.shadow.Inode(h.volume, t.Ino); ok && t.Deleted && i.Marks == 0 {
@@ -320,7 +320,7 @@ func (h *holdings) dropUnlinked(touched []keys.Touched) {
 // deletedInode returns an inode that op names and that was deleted locally, or 0. Its lease must
 // not be requested: the leader may not know the inode yet, or would lease an inode that the next
 // flush deletes. mu is held.
-func (h *holdings) deletedInode(op meta.Op) honeyant.Ino {
+func (h *heldInodes) deletedInode(op meta.Op) honeyant.Ino {
 	for _, n := range namedBy(op) {
 		if h.journal.pending[n.ino] > 0 && !h.shadow.Has(n.ino) {
 			return n.ino
@@ -331,7 +331,7 @@ func (h *holdings) deletedInode(op meta.Op) honeyant.Ino {
 
 // inodesNamedBy lists the inodes that an operation names, and those that its names are known to
 // refer to.
-func (h *holdings) inodesNamedBy(op meta.Op) (inos []honeyant.Ino) {
+func (h *heldInodes) inodesNamedBy(op meta.Op) (inos []honeyant.Ino) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, n := range namedBy(op) {
@@ -348,7 +348,7 @@ func (h *holdings) inodesNamedBy(op meta.Op) (inos []honeyant.Ino) {
 
 // overlay replaces attributes in the leader's reply with newer ones of held inodes. behind is true
 // if the reply is out of date for an inode whose lease is being returned.
-func (h *holdings) overlay(r meta.Reply) (behind bool) {
+func (h *heldInodes) overlay(r meta.Reply) (behind bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	put := func(a *honeyant.Attr) {
@@ -377,7 +377,7 @@ func (h *holdings) overlay(r meta.Reply) (behind bool) {
 }
 
 // prepareRead flushes the journal if it has changes that the leader needs to answer op.
-func (h *holdings) prepareRead(ctx context.Context, op meta.Op) error {
+func (h *heldInodes) prepareRead(ctx context.Context, op meta.Op) error {
 	inos := h.inodesNamedBy(op)
 	h.mu.Lock()
 	behind := h.journal.carrying()
@@ -393,7 +393,7 @@ func (h *holdings) prepareRead(ctx context.Context, op meta.Op) error {
 
 // waitForFlush blocks a change while the journal is too large or too old. This limits what a crash
 // of this machine can lose. While the journal waits for closed files, only commits go on.
-func (h *holdings) waitForFlush(ctx context.Context, s *session.Session, op meta.Op) error {
+func (h *heldInodes) waitForFlush(ctx context.Context, s *session.Session, op meta.Op) error {
 	for {
 		h.mu.Lock()
 		var moved <-chan struct{}
@@ -419,11 +419,11 @@ func (h *holdings) waitForFlush(ctx context.Context, s *session.Session, op meta
 // mayEvaluate reports whether the held state may be used for op. The commit of an overtaken file
 // enters the journal even in an outage, where it gets a premise like the records that wait for it.
 // mu is held.
-func (h *holdings) mayEvaluate(s *session.Session, op meta.Op, late func() bool) bool {
+func (h *heldInodes) mayEvaluate(s *session.Session, op meta.Op, late func() bool) bool {
 	return h.leasesValid(s) || h.owner == s && !s.Over() && !h.journal.carrying() && h.journal.awaitsCommit(op) && late()
 }
 
 // nameless reports whether a file that a record has changed is deleted. mu is held.
-func (h *holdings) nameless(ino honeyant.Ino) bool {
+func (h *heldInodes) nameless(ino honeyant.Ino) bool {
 	return !h.shadow.Has(ino) || h.shadow.Unlinked(ino)
 }

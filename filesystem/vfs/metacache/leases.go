@@ -17,7 +17,7 @@ type Shown func(a honeyant.Attr, held bool) (_ honeyant.Attr, ok bool)
 // leaseView tells front ends what the leases of both kinds guarantee, and for how long.
 type leaseView struct {
 	mu    *syncx.SpinMutex // the State's lock
-	held  *holdings
+	held  *heldInodes
 	cache *cache
 }
 

@@ -19,13 +19,13 @@ type openingKey struct{}
 
 // Opening returns the context for a create that opens its file. Call opened once the volume counts
 // the file as open, or has given up.
-func (h *holdings) Opening(ctx context.Context) (_ context.Context, opened func()) {
+func (h *heldInodes) Opening(ctx context.Context) (_ context.Context, opened func()) {
 	o := new(opening)
 	return context.WithValue(ctx, openingKey{}, o), func() { h.release(o) }
 }
 
 // keep counts a held inode as open for the create in ctx. mu is held.
-func (h *holdings) keep(ctx context.Context, s *session.Session, ino honeyant.Ino) {
+func (h *heldInodes) keep(ctx context.Context, s *session.Session, ino honeyant.Ino) {
 	if o, ok := ctx.Value(openingKey{}).(*opening); ok && (o.s == nil || o.s == s) {
 		o.s = s
 		o.inos = append(o.inos, ino)
@@ -34,7 +34,7 @@ func (h *holdings) keep(ctx context.Context, s *session.Session, ino honeyant.In
 	}
 }
 
-func (h *holdings) release(o *opening) {
+func (h *heldInodes) release(o *opening) {
 	for _, ino := range o.inos {
 		h.mu.Lock()
 		delete(h.opening, ino)
@@ -44,4 +44,4 @@ func (h *holdings) release(o *opening) {
 }
 
 // isOpen reports whether a program here has a file open, or is about to. mu is held.
-func (h *holdings) isOpen(ino honeyant.Ino) bool { return h.opening[ino] || h.files.IsOpen(ino) }
+func (h *heldInodes) isOpen(ino honeyant.Ino) bool { return h.opening[ino] || h.files.IsOpen(ino) }

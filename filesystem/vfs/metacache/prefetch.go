@@ -18,7 +18,7 @@ import (
 // prefetcher fills the cache with pages of a directory in which calls miss (see dirPrefetch).
 type prefetcher struct {
 	mu         *syncx.SpinMutex // the State's lock
-	held       *holdings
+	held       *heldInodes
 	cache      *cache
 	tree       *treePrefetcher
 	pageCached func(*meta.ReadDirReply) // Files.PageCached

@@ -19,7 +19,7 @@ func TestAPutIsCheckedForLossesWhenItIsRenamed(t *testing.T) {
 		if _, err := m.Do(Putting(t.Context(), func() error { return refused }), m.s, rename); !errors.Is(err, refused) {
 			t.Fatalf("the rename returns %v", err)
 		}
-		if still, _ := m.holdings.child(root, name); still != ino {
+		if still, _ := m.heldInodes.child(root, name); still != ino {
 			t.Error("the file has lost its scratch name")
 		}
 	})

@@ -22,9 +22,9 @@ const maxInodes = 1024
 
 // RefusedLeases records until when each lease must not be requested. Its zero value is empty. It is
 // not safe for concurrent use.
-type RefusedLeases struct{ by map[honeyant.Ino]refusal }
+type RefusedLeases struct{ by map[honeyant.Ino]leaseBackoff }
 
-type refusal struct {
+type leaseBackoff struct {
 	until time.Time
 	wait  time.Duration
 }
@@ -39,7 +39,7 @@ func (t *RefusedLeases) Over(ino honeyant.Ino) bool {
 func (t *RefusedLeases) Again(ino honeyant.Ino) bool {
 	_, before := t.by[ino]
 	if !before {
-		t.note(ino, refusal{})
+		t.note(ino, leaseBackoff{})
 	}
 	return before
 }
@@ -51,17 +51,17 @@ func (t *RefusedLeases) Answered(ino honeyant.Ino, granted bool) {
 		return
 	}
 	pause := wait.Next(t.by[ino].wait, first, most)
-	t.note(ino, refusal{until: time.Now().Add(pause), wait: pause})
+	t.note(ino, leaseBackoff{until: time.Now().Add(pause), wait: pause})
 }
 
 // GiveUp starts the longest pause, for a lease that is of no use at present.
 func (t *RefusedLeases) GiveUp(ino honeyant.Ino) {
-	t.note(ino, refusal{until: time.Now().Add(most), wait: most})
+	t.note(ino, leaseBackoff{until: time.Now().Add(most), wait: most})
 }
 
-func (t *RefusedLeases) note(ino honeyant.Ino, r refusal) {
+func (t *RefusedLeases) note(ino honeyant.Ino, r leaseBackoff) {
 	if t.by == nil || len(t.by) >= maxInodes {
-		t.by = map[honeyant.Ino]refusal{}
+		t.by = map[honeyant.Ino]leaseBackoff{}
 	}
 	t.by[ino] = r
 }

@@ -23,7 +23,7 @@ import (
 type returner struct {
 	o        *Options
 	journal  *journal
-	held     *holdings
+	held     *heldInodes
 	cache    *cache
 	watchers *watchers
 	usage    *usage

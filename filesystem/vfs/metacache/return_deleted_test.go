@@ -61,8 +61,8 @@ func TestLeasesOnDeletedFiles(t *testing.T) {
 			time.Sleep(gatherDeleted)
 			expect(3)
 		}
-		if len(m.holdings.unreturned) > 0 {
-			t.Errorf("still listed: %v", m.holdings.unreturned)
+		if len(m.heldInodes.unreturned) > 0 {
+			t.Errorf("still listed: %v", m.heldInodes.unreturned)
 		}
 	})
 	inFakeTime(t, "keep nobody waiting", func(t *testing.T) {

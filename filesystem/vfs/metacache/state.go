@@ -28,7 +28,7 @@ type State struct {
 	*watchers
 	*requests
 	*journal
-	*holdings
+	*heldInodes
 	*cache
 	*leaseView
 	prefetcher *prefetcher
@@ -58,7 +58,7 @@ func New(options Options) *State {
 	fl := &flusher{o: o, mu: mu, journal: j, requests: q, held: h, cache: n, usage: us, returner: rt, evictor: ev, taker: tk, sending: syncx.New(1)}
 	tree := &treePrefetcher{o: o, mu: mu, cache: n, treePages: syncx.New(treePagesAtOnce)}
 	st := &State{
-		o: o, mu: mu, usage: us, watchers: ws, requests: q, journal: j, holdings: h, cache: n, returner: rt, taker: tk, flusher: fl,
+		o: o, mu: mu, usage: us, watchers: ws, requests: q, journal: j, heldInodes: h, cache: n, returner: rt, taker: tk, flusher: fl,
 		siblingPrefetcher: &siblingPrefetcher{mu: mu, cache: n},
 		leaseView:         &leaseView{mu: mu, held: h, cache: n},
 		prefetcher:        &prefetcher{mu: mu, held: h, cache: n, tree: tree, pageCached: o.Files.PageCached},
@@ -102,10 +102,10 @@ func (st *State) Adopt(s *session.Session) {
 		st.flusher.discard()
 		st.journal.notes.ledger = st.o.Ledger
 	}
-	st.holdings.inodes = reservedInodes{}
-	st.holdings.owner = nil
+	st.heldInodes.inodes = reservedInodes{}
+	st.heldInodes.owner = nil
 	if s.Exclusive {
-		st.holdings.owner = s
+		st.heldInodes.owner = s
 	}
 	if s.Exclusive && s.Resumed() && left.Err == nil {
 		st.resume(s, &left, records)
@@ -123,7 +123,7 @@ func (st *State) Adopt(s *session.Session) {
 				st.returner.recalls.Add(uint64(len(files)))
 				st.returner.recalled(s, files)
 			},
-			Read: st.holdings.noteRead,
+			Read: st.heldInodes.noteRead,
 			Held: func() []lease.ReclaimedFile {
 				st.DoubtLocks()
 				return st.returner.leasesToReassert(s)
@@ -144,7 +144,7 @@ func (st *State) Adopt(s *session.Session) {
 // The notes stay in the ledger, except those of acknowledged records. mu is held.
 func (st *State) resume(s *session.Session, l *handover.Journal, records []*record) {
 	j := st.journal
-	st.holdings.base = l.Base
+	st.heldInodes.base = l.Base
 	j.made = l.Done
 	j.done = l.Done
 	var inos []honeyant.Ino
@@ -167,7 +167,7 @@ func (st *State) resume(s *session.Session, l *handover.Journal, records []*reco
 		j.made = r.seq
 	}
 	for ino := range j.notes.rests {
-		if version, ok := st.holdings.base[ino]; ok {
+		if version, ok := st.heldInodes.base[ino]; ok {
 			j.notes.write().Base(ino, version)
 		}
 	}
@@ -223,7 +223,7 @@ func (st *State) Request(ctx context.Context, s *session.Session, op meta.Op) (m
 	if !meta.ReadOnly(op) {
 		return st.change(ctx, s, op)
 	}
-	if err := st.holdings.prepareRead(ctx, op); err != nil {
+	if err := st.heldInodes.prepareRead(ctx, op); err != nil {
 		return nil, err
 	}
 	if !cacheable(op) {
@@ -301,7 +301,7 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 		if err != nil {
 			return r, err
 		}
-		if behind := st.holdings.overlay(r); again || !behind && !st.cache.overtaken(r, since) {
+		if behind := st.heldInodes.overlay(r); again || !behind && !st.cache.overtaken(r, since) {
 			return r, nil
 		}
 		if err := st.journal.Flush(ctx); err != nil {
@@ -314,7 +314,7 @@ func (st *State) read(ctx context.Context, s *session.Session, asked meta.Op) (m
 // drops that state.
 func (st *State) Distrust(ino honeyant.Ino) {
 	st.cache.handOver(func() []honeyant.Ino {
-		st.holdings.shadow.Leave(ino)
+		st.heldInodes.shadow.Leave(ino)
 		return []honeyant.Ino{ino}
 	})
 }
@@ -342,7 +342,7 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	quick := !done && st.taker.hurried(ctx, op)
 	// A change that does not wait gains by a turn, unless it is slow and must recall others for it.
 	worthTurn := func() bool {
-		return !st.taker.crowded(op) || (quick || st.holdings.Holds(InodeOf(op))) && (batched || st.lazy(op))
+		return !st.taker.crowded(op) || (quick || st.heldInodes.Holds(InodeOf(op))) && (batched || st.lazy(op))
 	}
 	// One that waits for its commit anyway leaves the others their caches, however quick it is.
 	hurried := w == never || quick && !st.waitsForOthers(op)
@@ -404,8 +404,8 @@ func (st *State) prepareChange(ctx context.Context, s *session.Session, op meta.
 	var held []honeyant.Ino
 	st.mu.Lock()
 	for _, ino := range inos {
-		st.holdings.returning[ino]++
-		if st.holdings.owner == s && st.holdings.shadow.Leave(ino) {
+		st.heldInodes.returning[ino]++
+		if st.heldInodes.owner == s && st.heldInodes.shadow.Leave(ino) {
 			held = append(held, ino)
 		}
 	}
@@ -419,7 +419,7 @@ func (st *State) prepareChange(ctx context.Context, s *session.Session, op meta.
 			return inos, nil
 		}
 		st.mu.Lock()
-		dropped := st.holdings.drop(s, inos)
+		dropped := st.heldInodes.drop(s, inos)
 		st.cache.noteReleased(inos)
 		if dropped {
 			st.returner.noteUnused(s, held)
@@ -436,7 +436,7 @@ func (st *State) endChange(op meta.Op, inos []honeyant.Ino) {
 	if len(inos) > 0 {
 		st.mu.Lock()
 		defer st.mu.Unlock()
-		st.holdings.clearReturning(inos)
+		st.heldInodes.clearReturning(inos)
 		st.usage.noteChange(op)
 	}
 }
@@ -444,16 +444,16 @@ func (st *State) endChange(op meta.Op, inos []honeyant.Ino) {
 // inodesChangedBy lists the inodes that a change names, and those that its names refer to. These
 // must not be changed locally at the same time. It looks up names that are not known locally.
 func (st *State) inodesChangedBy(ctx context.Context, s *session.Session, op meta.Op) (inos []honeyant.Ino, err error) {
-	inos = st.holdings.inodesNamedBy(op)
+	inos = st.heldInodes.inodesNamedBy(op)
 	st.mu.Lock()
-	idle := st.holdings.shadow.Len() == 0
+	idle := st.heldInodes.shadow.Len() == 0
 	st.mu.Unlock()
 	if _, making := op.(*meta.Make); idle || making {
 		return inos, nil
 	}
 	for _, n := range namedBy(op) {
 		st.mu.Lock()
-		held := st.holdings.shadow.Knows(n.ino, n.name)
+		held := st.heldInodes.shadow.Knows(n.ino, n.name)
 		st.mu.Unlock()
 		if n.name == "" || held {
 			continue

@@ -22,7 +22,7 @@ func (st *State) Stats() JournalStats {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	s := JournalStats{
-		Held: st.holdings.shadow.Len(), Memory: st.holdings.shadow.Bytes(), Records: len(st.journal.records), Bytes: st.journal.bytes,
+		Held: st.heldInodes.shadow.Len(), Memory: st.heldInodes.shadow.Bytes(), Records: len(st.journal.records), Bytes: st.journal.bytes,
 		Local: st.applier.local.Load(), Taken: st.taker.taken.Load(), Recalls: st.returner.recalls.Load(), Flushes: st.flusher.flushes.Load(),
 		Slowest: time.Duration(st.flusher.slowest.Load()), Lost: st.flusher.lost.Load(),
 	}

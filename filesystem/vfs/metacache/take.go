@@ -23,7 +23,7 @@ import (
 type taker struct {
 	o        *Options
 	journal  *journal
-	held     *holdings
+	held     *heldInodes
 	cache    *cache
 	usage    *usage
 	returner *returner

@@ -32,7 +32,7 @@ type unlockedFiles struct {
 func (st *State) LockedOnlyHere(ino honeyant.Ino) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	h := st.holdings
+	h := st.heldInodes
 	granted, _ := h.shadow.Turn(ino)
 	return h.owner != nil && h.shadow.Holds(ino) && granted.IsZero() && ino >= st.unlocked.firstUnseen && h.leasesValid(h.owner)
 }
@@ -41,7 +41,7 @@ func (st *State) LockedOnlyHere(ino honeyant.Ino) bool {
 func (st *State) DoubtLocks() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.unlocked.firstUnseen = max(st.unlocked.firstUnseen, honeyant.Ino(st.holdings.inodes.next))
+	st.unlocked.firstUnseen = max(st.unlocked.firstUnseen, honeyant.Ino(st.heldInodes.inodes.next))
 }
 
 // testLock answers a GetLock. No change in the journal concerns locks, so it is flushed only for a
@@ -54,7 +54,7 @@ func (st *State) testLock(ctx context.Context, s *session.Session, op *meta.GetL
 	}
 	r, held, err := s.Leases.DoLeased(ctx, op, meta.Want{})
 	if honeyant.KindOf(err) == honeyant.Stale {
-		if err := st.holdings.prepareRead(ctx, op); err != nil {
+		if err := st.heldInodes.prepareRead(ctx, op); err != nil {
 			return nil, err
 		}
 		return s.Meta.Do(ctx, op)

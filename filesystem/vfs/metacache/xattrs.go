@@ -53,7 +53,7 @@ const maxKeptXattrs = 8 << 10
 
 // smallXattrs returns all extended attributes of a held inode, or nil if they are large. mu is
 // held.
-func (h *holdings) smallXattrs(ino honeyant.Ino) (all []meta.Xattr) {
+func (h *heldInodes) smallXattrs(ino honeyant.Ino) (all []meta.Xattr) {
 	list, ok := h.shadow.Read(&meta.ListXattr{Volume: h.volume, Ino: ino}).(*meta.XattrListReply)
 	if !ok {
 		return nil

@@ -9,7 +9,7 @@ import (
 
 func TestAClosedGateAdmitsTheWritesOfAnUnlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var g lockGate
+		var g lockRequests
 		if !g.Enter(opSetLk) || !g.Enter(opSetLkW) {
 			t.Fatal("an open gate refuses")
 		}

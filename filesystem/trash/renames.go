@@ -13,9 +13,9 @@ import (
 	"github.com/honeyant/honeyant/meta/record"
 )
 
-// places follows the renames of the directories that entries were deleted from. An entry in such a
-// directory has two paths. The present one is tried first.
-type places struct {
+// renameTracker follows the renames of the directories that entries were deleted from. An entry in
+// such a directory has two paths. The present one is tried first.
+type renameTracker struct {
 	Bin
 	failed *error
 	moves  []move            // sorted by to
@@ -38,7 +38,7 @@ func (m move) back(position string) string {
 }
 
 // findMoves finds the moves that lead to a place at, above or below top.
-func (p *places) findMoves(top string, indexed bool) {
+func (p *renameTracker) findMoves(top string, indexed bool) {
 	p.from = map[string][]move{}
 	check := func(dir honeyant.Ino, was string, last uint64) {
 		is := p.present(dir)
@@ -69,7 +69,7 @@ func (p *places) findMoves(top string, indexed bool) {
 }
 
 // movesTo returns the moves to a directory above a position, and then those to one after it.
-func (p *places) movesTo(position string) iter.Seq[move] {
+func (p *renameTracker) movesTo(position string) iter.Seq[move] {
 	from := func(to string) []move {
 		n, _ := slices.BinarySearchFunc(p.moves, to, func(m move, to string) int { return cmp.Compare(m.to, to) })
 		return p.moves[n:]
@@ -94,7 +94,7 @@ func (p *places) movesTo(position string) iter.Seq[move] {
 }
 
 // pathOf returns an entry's present path if that is wanted, and else the one that it had.
-func (p *places) pathOf(id uint64, d *record.Deleted, wanted func(string) bool) string {
+func (p *renameTracker) pathOf(id uint64, d *record.Deleted, wanted func(string) bool) string {
 	if len(p.moves) == 0 || d.Origin == nil {
 		return d.Path
 	}
@@ -111,7 +111,7 @@ func (p *places) pathOf(id uint64, d *record.Deleted, wanted func(string) bool) 
 }
 
 // enters reports whether a move leads into the confined directory from outside.
-func (p *places) enters(from, to string) bool {
+func (p *renameTracker) enters(from, to string) bool {
 	return p.confined != "" && within(to, p.confined) && !within(from, p.confined)
 }
 
@@ -120,14 +120,14 @@ const maxPaths = 4096
 
 // present returns the path of a live or deleted directory; "" if it is not known, or hidden from
 // the caller.
-func (p *places) present(dir honeyant.Ino) string {
+func (p *renameTracker) present(dir honeyant.Ino) string {
 	if p.paths == nil || len(p.paths) > maxPaths {
 		p.paths = map[honeyant.Ino]string{honeyant.RootIno: "/"}
 	}
 	return p.resolve(dir)
 }
 
-func (p *places) resolve(dir honeyant.Ino) string {
+func (p *renameTracker) resolve(dir honeyant.Ino) string {
 	if at, known := p.paths[dir]; known {
 		return at
 	}
@@ -141,14 +141,14 @@ func (p *places) resolve(dir honeyant.Ino) string {
 }
 
 // directory loads a directory that is live or in the trash.
-func (p *places) directory(dir honeyant.Ino) (i record.Inode, ok bool) {
+func (p *renameTracker) directory(dir honeyant.Ino) (i record.Inode, ok bool) {
 	ok = dir != 0 && (p.load(record.InoKey(record.TabInode, p.Volume, dir), i.Fields, p.failed) ||
 		p.load(record.InoKey(record.TabInode, p.Volume, dir.ForSnapshot()), i.Fields, p.failed))
 	return i, ok
 }
 
 // lists reports whether the caller may list and search a directory.
-func (p *places) lists(dir honeyant.Ino) bool {
+func (p *renameTracker) lists(dir honeyant.Ino) bool {
 	if p.As == nil {
 		return true
 	}

@@ -18,16 +18,16 @@ func awaited(op uint32) bool {
 	return op == opRelease || op == opFlush || op == opGetLk || op == opSetLk
 }
 
-// lockGate counts the lock requests in progress. Its zero value is open. It is safe for concurrent
-// use.
-type lockGate struct {
+// lockRequests counts the lock requests in progress. Its zero value is open. It is safe for
+// concurrent use.
+type lockRequests struct {
 	mu       sync.RWMutex // guards closed
 	closed   bool
 	requests sync.WaitGroup
 }
 
 // Enter reports whether a request may start. If so, call Exit at its end.
-func (g *lockGate) Enter(op uint32) bool {
+func (g *lockRequests) Enter(op uint32) bool {
 	if !awaited(op) && op != opSetLkW {
 		return true
 	}
@@ -40,14 +40,14 @@ func (g *lockGate) Enter(op uint32) bool {
 }
 
 // Exit ends a request that has entered.
-func (g *lockGate) Exit(op uint32) {
+func (g *lockRequests) Exit(op uint32) {
 	if awaited(op) {
 		g.requests.Done()
 	}
 }
 
 // Close admits no more lock requests, and waits for those in progress.
-func (g *lockGate) Close(ctx context.Context) error {
+func (g *lockRequests) Close(ctx context.Context) error {
 	g.mu.Lock()
 	g.closed = true
 	g.mu.Unlock()

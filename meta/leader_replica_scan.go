@@ -23,14 +23,14 @@ type lastReplicaScan struct {
 // maxSurveyed bounds survey.changed, at about 60 bytes each.
 const maxSurveyed = 100_000
 
-// surveys are those in progress.
-type surveys struct {
+// lastReplicaScans holds the scans in progress.
+type lastReplicaScans struct {
 	mu  sync.Mutex
 	all []*lastReplicaScan
 }
 
 // learn notes the chunks among accepted changes.
-func (ss *surveys) learn(b *kv.Batch) {
+func (ss *lastReplicaScans) learn(b *kv.Batch) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	for _, s := range ss.all {

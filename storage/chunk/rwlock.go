@@ -2,17 +2,17 @@ package chunk
 
 import "sync"
 
-// gate is a lock for many who pass or one who shuts it, which may be held across I/O. Unlike with
+// rwLock is a readers-writer lock that may be held across I/O. Unlike with
 // sync.RWMutex, a simulated clock goes on while somebody waits. Nobody may enter twice.
-type gate struct {
+type rwLock struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	inside  int
 	closed  bool
 }
 
-// await returns with mu held and the gate open.
-func (g *gate) await() {
+// await returns with mu held and no writer inside.
+func (g *rwLock) await() {
 	g.mu.Lock()
 	if g.changed.L == nil {
 		g.changed.L = &g.mu
@@ -22,13 +22,13 @@ func (g *gate) await() {
 	}
 }
 
-func (g *gate) enter() {
+func (g *rwLock) enter() {
 	g.await()
 	defer g.mu.Unlock()
 	g.inside++
 }
 
-func (g *gate) leave() {
+func (g *rwLock) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.inside--; g.inside == 0 && g.closed {
@@ -37,7 +37,7 @@ func (g *gate) leave() {
 }
 
 // shut returns when nobody is inside, and lets nobody in until open.
-func (g *gate) shut() {
+func (g *rwLock) shut() {
 	g.await()
 	defer g.mu.Unlock()
 	for g.closed = true; g.inside > 0; {
@@ -45,7 +45,7 @@ func (g *gate) shut() {
 	}
 }
 
-func (g *gate) open() {
+func (g *rwLock) open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.closed = false

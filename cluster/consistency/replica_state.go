@@ -58,13 +58,13 @@ func (s replicaState) equal(other replicaState) bool {
 	return sameFlags && slices.Equal(s.Gaps, other.Gaps)
 }
 
-// standingFile is the file in the directory of the state.
-type standingFile struct {
+// replicaStateFile is the file in the directory of the state.
+type replicaStateFile struct {
 	fs  vfs.FS
 	dir string
 }
 
-func (f standingFile) load() (s replicaState, err error) {
+func (f replicaStateFile) load() (s replicaState, err error) {
 	file, err := f.fs.Open(f.fs.PathJoin(f.dir, standingName))
 	if errors.Is(err, os.ErrNotExist) {
 		return s, nil
@@ -82,7 +82,7 @@ func (f standingFile) load() (s replicaState, err error) {
 }
 
 // save replaces the file atomically and durably.
-func (f standingFile) save(s replicaState) error {
+func (f replicaStateFile) save(s replicaState) error {
 	raw, err := json.Marshal(s)
 	if err != nil {
 		return err

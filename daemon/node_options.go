@@ -15,8 +15,8 @@ import (
 	"github.com/honeyant/honeyant/internal/host/howto"
 )
 
-// Place holds the options of init and join. Empty fields mean the default.
-type Place struct {
+// NodeOptions holds the options of init and join. Empty fields mean the default.
+type NodeOptions struct {
 	Dir       string
 	Name      string
 	Listen    string
@@ -29,15 +29,15 @@ type Place struct {
 	Parts     Parts
 }
 
-// SeenAddress, as Place.Advertise of a joining machine, means its source address as the colony sees
-// it. A machine behind NAT does not know that address.
+// SeenAddress, as the Advertise option of a joining machine, means its source address as the colony
+// sees it. A machine behind NAT does not know that address.
 const SeenAddress = "seen"
 
 // Config returns the configuration that Init and Join would write, and stores nothing.
-func (p Place) Config() (*config.Config, error) { return p.configure() }
+func (p NodeOptions) Config() (*config.Config, error) { return p.configure() }
 
 // configure makes the configuration of a new node, or adds to the one that is there already.
-func (p *Place) configure() (*config.Config, error) {
+func (p *NodeOptions) configure() (*config.Config, error) {
 	c, err := config.Load(p.Dir)
 	if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func (p *Place) configure() (*config.Config, error) {
 
 // prepare locks the directory, refuses one that belongs to a colony already, and writes the
 // configuration.
-func (p *Place) prepare() (*config.Config, error) {
+func (p *NodeOptions) prepare() (*config.Config, error) {
 	dir, err := config.OpenDir(p.Dir)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ const joinDeadline = time.Minute
 
 // Init creates a colony in p.Dir and returns the address and token for joining it. It can be
 // repeated after an interruption. Kinds: Exist if the directory belongs to a colony, Invalid.
-func Init(ctx context.Context, p Place) (api.Join, error) {
+func Init(ctx context.Context, p NodeOptions) (api.Join, error) {
 	if c, err := p.configure(); err == nil && c.Advertise == honeyant.NAT { // prepare reports errors
 		return api.Join{}, honeyant.E("node.Init", honeyant.Invalid, c.Advertise,
 			errors.New("no machine could join one behind NAT; run init on a machine that the others can reach, and join this one with --advertise nat"))
@@ -144,7 +144,7 @@ func (n *Node) firstToken(ctx context.Context) (api.Join, error) {
 
 // Join makes the machine of p.Dir a member of the colony that join names. Interrupted at any
 // step it can be repeated. Kinds: Exist, Invalid, Permission (token), Unavailable.
-func Join(ctx context.Context, p Place, join api.Join) (JoinReply, error) {
+func Join(ctx context.Context, p NodeOptions, join api.Join) (JoinReply, error) {
 	seen := p.Advertise == SeenAddress
 	if seen {
 		p.Advertise = ""
