@@ -85,7 +85,7 @@ func (r *reclaimer) note(ctx context.Context, m *honeyant.Map, page *meta.Chunks
 		if len(c.Replicas) > 0 && !slices.ContainsFunc(c.Replicas, near) {
 			continue // it may wait for long, and must not take the place of another one
 		}
-		held, since, err := r.s.keep.holds(c.ID, page.Uses[i].Rewritten, backups)
+		held, since, err := r.s.keep.holds(m, c.ID, page.Uses[i], backups)
 		if err != nil {
 			return nil, err
 		}

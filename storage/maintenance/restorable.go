@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/meta"
+	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/backup"
 )
 
@@ -79,14 +81,17 @@ func (k *deletionGuard) begin() {
 
 // holds reports whether a dead chunk must stay, and since when it is known to be dead. backups
 // returns their list as of some time after the chunk was seen dead.
-func (k *deletionGuard) holds(id honeyant.ChunkID, rewritten bool, backups func() (*backup.List, error)) (held bool, since time.Time, _ error) {
+func (k *deletionGuard) holds(m *honeyant.Map, id honeyant.ChunkID, use meta.ChunkUse, backups func() (*backup.List, error)) (held bool, since time.Time, _ error) {
 	now := time.Now()
-	if !rewritten || k.s.o.Points == nil {
+	// A record from below level 4 cannot say whether its chunk was rewritten.
+	unknown := use.Use == record.UseUnlisted && !use.Rewritten
+	if !use.Rewritten && !unknown || k.s.o.Points == nil {
 		return false, now, nil
 	}
+	yields := k.off() || unknown && k.s.o.shortOfSpace(m) // deleting files must free their space
 	one := k.held.see(id, now)
 	if one == nil {
-		return !k.off(), now, nil // it gets its turn when the others are gone
+		return !yields, now, nil // it gets its turn when the others are gone
 	}
 	list, err := backups()
 	if err != nil {
@@ -95,7 +100,7 @@ func (k *deletionGuard) holds(id honeyant.ChunkID, rewritten bool, backups func(
 	if !one.notes.noted {
 		one.notes = heldChunk{noted: true, after: list.Last}
 	}
-	if k.off() || outdates(list, one.notes.after) {
+	if yields || outdates(list, one.notes.after) {
 		return false, one.since, nil
 	}
 	if k.pass.oldest.IsZero() || one.since.Before(k.pass.oldest) {
