@@ -87,3 +87,17 @@ func TestThousandsOfLossesAreListedAndAcknowledgedByPages(t *testing.T) {
 		t.Errorf("%d paths of %d", len(paths), n)
 	}
 }
+
+func TestLossesThatAnotherMachineHoldsAreNamedAndCounted(t *testing.T) {
+	colony := bareMeta{metatest.NewBare(t, nil)}
+	colony.Env.Level = wire.Newest
+	lo := noLosses()
+	lo.self, lo.meta, lo.log = 1, colony, slog.New(slog.DiscardHandler)
+	lo.holders = func(context.Context) map[honeyant.NodeID]int { return map[honeyant.NodeID]int{4: 2} }
+	if list, err := lo.list(t.Context(), api.LossMark{}); err != nil || len(list.Losses) > 0 || fmt.Sprint(list.Elsewhere) != "[n4]" {
+		t.Errorf("%+v, %v", list, err)
+	}
+	if n, err := lo.count(t.Context()); err != nil || n != 2 {
+		t.Errorf("%d losses, %v", n, err)
+	}
+}

@@ -2,8 +2,11 @@ package lossbook
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -83,6 +86,38 @@ func TestALossIsKeptUntilItIsDeliveredOnce(t *testing.T) {
 			t.Errorf("%+v, %v", all, err)
 		}
 		if left := paths(b) + paths(afterPowerCut(fs)); left != "" {
+			t.Errorf("still held: %s", left)
+		}
+	})
+}
+
+// Below level 4 a colony had no record, so its machines held their losses in this form.
+func TestLossesHeldFromLevel3AreDelivered(t *testing.T) {
+	const held = "\x01\x02" + // version, count
+		// kind, path, inode, directory, node, two times, count, bytes, changes, detail, the rest
+		"\x01\x04/d/f" + "\x07\x00\x04" + "\x14\x00\x28\x00" + "\x01\x32\x00" + "\x03cut" + "\x00\x00\x00" +
+		"\x03\x02/d" + "\x00\x00\x00" + "\x14\x00\x28\x00" + "\x10\x64\x00" + "\x00" + "\x00\x00\x00"
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		f, err := fs.Create("/losses", vfs.WriteCategoryUnspecified)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = f.Write(binary.BigEndian.AppendUint32([]byte(held), crc32.Checksum([]byte(held), castagnoli)))
+		if err := errors.Join(err, f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		b, c := open(t, fs)
+		time.Sleep(time.Minute)
+		all, err := Read(t.Context(), c, nil, 10, nil)
+		var got []string
+		for _, l := range all.Losses {
+			got = append(got, fmt.Sprintf("%v %s %d %d %q", l.Kind, l.Path, l.Count, l.Bytes, l.Detail))
+		}
+		if slices.Sort(got); err != nil || !slices.Equal(got, []string{`trash /d 16 100 ""`, `write /d/f 1 50 "cut"`}) {
+			t.Errorf("on record: %q, %v", got, err)
+		}
+		if left := paths(b) + paths(Open(Options{FS: fs, Dir: "/"})); left != "" {
 			t.Errorf("still held: %s", left)
 		}
 	})
