@@ -6,15 +6,42 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cmd/internal/command"
 )
+
+// withJobs lets a fake daemon run each of its methods as a job, which has ended when it is started.
+func withJobs(methods api.Methods) api.Methods {
+	var jobs sync.Map
+	all := api.Methods{string(api.JobGetMethod): api.Typed(func(_ context.Context, req api.JobRequest) (any, error) {
+		j, _ := jobs.Load(req.ID)
+		return j, nil
+	})}
+	for name, method := range methods {
+		all[name+api.StartSuffix] = func(ctx context.Context, params json.RawMessage) (any, error) {
+			j := api.Job{ID: name, Name: name, Ended: true}
+			result, err := method(ctx, params)
+			if err == nil {
+				j.Result, err = json.Marshal(result)
+			}
+			if err != nil {
+				j.Kind, j.Error = honeyant.KindOf(err), honeyant.Plain(err)
+			}
+			jobs.Store(j.ID, j)
+			return j, nil
+		}
+	}
+	maps.Copy(all, methods)
+	return all
+}
 
 // converse runs a command against a daemon with fixed answers, and returns the methods that it
 // called. If typed is not empty, the input is a terminal with that text.
@@ -33,7 +60,7 @@ func converse(t *testing.T, answers map[string]any, typed, args string) (called 
 			return answer, nil
 		}
 	}
-	s, err := api.Listen(alone(t), methods, slog.New(slog.DiscardHandler))
+	s, err := api.Listen(alone(t), withJobs(methods), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

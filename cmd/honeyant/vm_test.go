@@ -295,7 +295,7 @@ func TestAVMIsDeletedOnlyAfterItsProof(t *testing.T) {
 		}
 	}
 	nothing := func() (any, error) { return api.None{}, nil }
-	daemon, err := api.Listen(dir, api.Methods{
+	daemon, err := api.Listen(dir, withJobs(api.Methods{
 		"status": func(context.Context, json.RawMessage) (any, error) {
 			s := api.Status{Health: health, Heal: api.HealStatus{Current: current}, Summary: []string{"n2 (second) is down."}, Self: "n1", Leader: "n1", Nodes: []api.NodeStatus{{ID: "n1", Name: "first", Address: "10.0.0.1:7268"}}}
 			if !slices.Contains(told, "remove") {
@@ -317,7 +317,7 @@ func TestAVMIsDeletedOnlyAfterItsProof(t *testing.T) {
 			return api.DrainProgress{Node: "n3", Done: true}, nil
 		}),
 		"node.remove": does("remove", nothing),
-	}, slog.New(slog.DiscardHandler))
+	}), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

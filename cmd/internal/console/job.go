@@ -22,13 +22,10 @@ import (
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
-// RunJob is Call for a long method. Daemons that are too old for jobs get the plain call.
+// RunJob is Call for a long method.
 func (c Console) RunJob(ctx context.Context, method string, params, result any) error {
 	var j api.Job
-	switch err := c.Client().Call(ctx, method+api.StartSuffix, params, &j); {
-	case errors.Is(err, honeyant.Unsupported):
-		return c.Client().Call(ctx, method, params, result)
-	case err != nil:
+	if err := c.Client().Call(ctx, method+api.StartSuffix, params, &j); err != nil {
 		return err
 	}
 	return c.AwaitJob(ctx, j, result)
@@ -44,7 +41,7 @@ func (c Console) AwaitJob(ctx context.Context, j api.Job, result any) error {
 	err := c.Follow(ctx, func() (string, bool, error) {
 		j = api.Job{}
 		err := api.JobGetMethod.Call(ctx, c.Client().Call, req, &j)
-		if gone = errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.Unsupported); gone {
+		if gone = errors.Is(err, honeyant.NotExist); gone {
 			return "", true, nil
 		}
 		return jobLine(&j, command.Width(os.Stderr)), j.Ended, err

@@ -21,13 +21,11 @@ func TestRunJob(t *testing.T) {
 		kind   honeyant.Kind
 		text   string
 	}{
-		"an old daemon": {daemon: api.Methods{"count": answer(7, nil)}},
-		"a result":      {daemon: api.Methods{"count.start": start, "job.get": answer(api.Job{Ended: true, Result: []byte("7")}, nil)}},
+		"a result": {daemon: api.Methods{"count.start": start, "job.get": answer(api.Job{Ended: true, Result: []byte("7")}, nil)}},
 		"a failure": {api.Methods{"count.start": start, "job.get": answer(api.Job{Ended: true, Kind: honeyant.Unavailable, Error: "no store"}, nil)},
 			honeyant.Unavailable, "no store"},
 		"a new leader": {api.Methods{"count.start": start, "job.get": answer(nil, honeyant.E("", honeyant.NotExist, "", nil))},
 			honeyant.Unavailable, "the leader changed or restarted, which ended `count`"},
-		"a new leader with an old program": {api.Methods{"count.start": start}, honeyant.Unavailable, "the leader changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir()) // a socket's path must be short
