@@ -161,10 +161,7 @@ func (f *fleet) unreachedFrom(ctx context.Context, node, address string) (from *
 func (h *host) meet(ctx context.Context, node, address string) error {
 	var met struct{ Node, Name string }
 	err := h.ask(ctx, &met, call{words: []string{"present", "node", "meet", address, "--json"}})
-	switch exit := new(exitError); {
-	case errors.As(err, &exit) && strings.Contains(exit.said, "unknown command"):
-		return nil // version 0.1.0 cannot check
-	case err == nil && met.Node != node:
+	if err == nil && met.Node != node {
 		return fmt.Errorf("%s answers at %s", human.Machine(met.Node, met.Name), address)
 	}
 	return err

@@ -108,7 +108,7 @@ func (d *departure) skipDrain(ctx context.Context, unmoved error) error {
 	if err != nil {
 		return errors.Join(unmoved, err)
 	}
-	for _, n := range members(&s) {
+	for _, n := range s.Nodes {
 		if n.ID != s.Self && !neverServes(n) && (isDown(n) || n.Fault != "") {
 			return fmt.Errorf("%w\n%s (%s) may have the only other copy of some files, and is down or unfit. Start it, or if it is gone for good: honeyant node remove %[2]s", unmoved, n.ID, n.Name)
 		}
@@ -151,7 +151,7 @@ func needs(s *api.Status) (why string, lasting bool) {
 	if !s.Heal.Current {
 		why = "It is still verifying the copies."
 	}
-	if len(s.Findings) == 0 && s.Health != "ok" { // version 0.1.0 tells only sentences
+	if len(s.Findings) == 0 && s.Health != "ok" { // in doubt, as with 0.1.0, the machine stays
 		return strings.Join(s.Summary, " "), false
 	}
 	for _, one := range s.Findings {
@@ -202,7 +202,7 @@ func (d *departure) lockOut(ctx context.Context, drained bool) error {
 // be about a last copy, so the colony must prove once more that the machine holds no data.
 func (d *departure) overrideRefusal(ctx context.Context, refusal error) error {
 	s, unknown := d.status(ctx)
-	voters := slices.DeleteFunc(members(&s), func(n api.NodeStatus) bool { return !n.Voter })
+	voters := slices.DeleteFunc(s.Nodes, func(n api.NodeStatus) bool { return !n.Voter })
 	if unknown != nil || s.Leader == "" || len(voters) < enoughToFailOver && slices.ContainsFunc(voters, func(n api.NodeStatus) bool { return n.ID == s.Self }) {
 		return refusal // an only voter may have changes that its mirror lacks
 	}

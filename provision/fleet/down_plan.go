@@ -103,7 +103,7 @@ func (p *parting) force(hosts []*host, why, cost string) {
 // addColony adds the named machines of one colony. mute tells the other named nodes, which cannot
 // be asked who they are.
 func (p *parting) addColony(s *api.Status, named []*host, mute func(api.NodeStatus) bool) {
-	all := slices.DeleteFunc(members(s), neverServes)
+	all := slices.DeleteFunc(slices.Clone(s.Nodes), neverServes)
 	stay := slices.DeleteFunc(slices.Clone(all), func(n api.NodeStatus) bool {
 		return mute(n) || slices.ContainsFunc(named, func(h *host) bool { return h.view.Self == n.ID })
 	})

@@ -395,9 +395,6 @@ func actHoneyant(args []string) int {
 		}
 		return fail(os.Remove(m.other(args[2]).at(member)))
 	case "node meet":
-		if m.has("first version") && !isNew(own) {
-			return refuse(2, `unknown command "meet"`)
-		}
 		if one, ok := m.dial(args[2]); ok {
 			return print(map[string]string{"node": one.name(), "name": one.read("host name")})
 		}

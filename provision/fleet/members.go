@@ -59,11 +59,6 @@ func (f *fleet) findRemoved() {
 			continue
 		}
 		s := f.viewOf(h.view.Cluster)
-		h.removed = s.Leader != "" && !slices.ContainsFunc(members(s), func(n api.NodeStatus) bool { return n.ID == h.view.Self })
+		h.removed = s.Leader != "" && !slices.ContainsFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID == h.view.Self })
 	}
-}
-
-// members leaves out the removed nodes, which version 0.1.0 may list.
-func members(s *api.Status) []api.NodeStatus {
-	return slices.DeleteFunc(slices.Clone(s.Nodes), func(n api.NodeStatus) bool { return n.State == "removed" })
 }

@@ -39,7 +39,7 @@ func (f *fleet) findDead(ctx context.Context, first *host, name string) (node st
 		return "", err
 	}
 	// A machine that was installed again has the name of the dead one.
-	named := slices.DeleteFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID != name && n.Name != name || n.State == "removed" })
+	named := slices.DeleteFunc(s.Nodes, func(n api.NodeStatus) bool { return n.ID != name && n.Name != name })
 	dead := slices.DeleteFunc(slices.Clone(named), func(n api.NodeStatus) bool { return n.State == "up" })
 	switch {
 	case len(dead) == 1:

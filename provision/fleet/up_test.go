@@ -194,14 +194,6 @@ func TestUpOnStockImages(t *testing.T) {
 	}
 }
 
-func TestUpAddsToTheFirstVersion(t *testing.T) {
-	_, machines := newMachines(t, "one", "two")
-	machines[0].write("first version", "")
-	if _, err := Up(t.Context(), options(t, machines), Plan{}); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestUpNamesAMachineThatWaitsForItsKey(t *testing.T) {
 	_, machines := newMachines(t, "one")
 	o := options(t, machines)
