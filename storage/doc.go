@@ -22,6 +22,5 @@
 //     deletes the chunk once no file refers to it.
 //
 // backup stores the metadata itself as chunks, so that a colony can be restored from its stores
-// alone. retention records the recovery points of offsite copies, and holdings works out how much a
-// bucket holds.
+// alone. retention records the recovery points of offsite copies.
 package storage

@@ -12,7 +12,6 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/capacity/advice"
 	"github.com/honeyant/honeyant/meta"
-	"github.com/honeyant/honeyant/storage/holdings"
 )
 
 // renewedDays is for how long beyond the reach a deleted object stays, on average, once its lock
@@ -22,7 +21,7 @@ const renewedDays = 16
 var builtinPrices = sync.OnceValues(advice.Builtin)
 
 // terms returns for how long the bucket bills deleted objects.
-func (c *Config) terms() (t holdings.Terms) {
+func (c *Config) terms() (t BillingTerms) {
 	if l := &c.Lock; l.Uploads.Mode != "" {
 		betweenPasses := min(max(l.Uploads.Period()-l.ahead(dueDays), day), (passDays-dueDays)*day)
 		t.Locked, t.Renewed = l.Uploads.Period()+betweenPasses/2, l.ahead(renewedDays)
@@ -39,14 +38,14 @@ func (c *Config) terms() (t holdings.Terms) {
 	return t
 }
 
-func (t *Table) mark(m *honeyant.Map, l Accounts, id honeyant.StoreID) holdings.Mark {
+func (t *Table) mark(m *honeyant.Map, l Accounts, id honeyant.StoreID) SizeSample {
 	store, _ := m.Store(id)
-	return holdings.Mark{At: t.now(id).Truncate(time.Second), Uploaded: l[id].Uploaded, Stored: store.Used}
+	return SizeSample{At: t.now(id).Truncate(time.Second), Uploaded: l[id].Uploaded, Stored: store.Used}
 }
 
 // AddBill adds to a bucket's status what it holds, its usage, and the prices of both.
 func (t *Table) AddBill(ctx context.Context, d meta.Doer, m *honeyant.Map, l Accounts, c *Config, b *api.BucketStatus) error {
-	r, err := holdings.Load(ctx, d, c.Store)
+	r, err := loadSize(ctx, d, c.Store)
 	if err != nil {
 		return err
 	}

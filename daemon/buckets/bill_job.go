@@ -13,7 +13,6 @@ import (
 	"github.com/honeyant/honeyant/internal/kv"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/storage/bucket"
-	"github.com/honeyant/honeyant/storage/holdings"
 )
 
 // listingRetry keeps a listing that fails near its end from costing much.
@@ -68,8 +67,8 @@ func (a *accountant) visit(ctx context.Context, p *worker.Pace, m *honeyant.Map,
 		return err
 	}
 	now, terms := a.t.mark(m, ledger, id), conn.config.terms()
-	var r holdings.Record
-	err = holdings.Update(ctx, a.t.o.Meta, id, func(stored *holdings.Record) {
+	var r SizeRecord
+	err = UpdateSize(ctx, a.t.o.Meta, id, func(stored *SizeRecord) {
 		stored.Note(now, terms)
 		r = *stored
 	})
@@ -82,7 +81,7 @@ func (a *accountant) visit(ctx context.Context, p *worker.Pace, m *honeyant.Map,
 		if err != nil {
 			return err
 		}
-		return holdings.Update(ctx, a.t.o.Meta, id, func(r *holdings.Record) { r.Listing = found })
+		return UpdateSize(ctx, a.t.o.Meta, id, func(r *SizeRecord) { r.Listing = found })
 	}
 	return a.findChurn(ctx, p, id, r.Estimate(now, terms).ReplacedPerDay)
 }
@@ -90,7 +89,7 @@ func (a *accountant) visit(ctx context.Context, p *worker.Pace, m *honeyant.Map,
 // findChurn looks once a day for the directory in which much data is replaced.
 func (a *accountant) findChurn(ctx context.Context, p *worker.Pace, id honeyant.StoreID, perDay int64) (err error) {
 	b := a.books[id]
-	if perDay < holdings.Notable {
+	if perDay < notableChurn {
 		b.search, b.searched = nil, time.Time{}
 		return nil
 	}
@@ -109,24 +108,24 @@ func (a *accountant) findChurn(ctx context.Context, p *worker.Pace, id honeyant.
 	if found.Path != "" {
 		found.Found = a.t.now(id)
 	}
-	return holdings.Update(ctx, a.t.o.Meta, id, func(r *holdings.Record) { r.Churn = found })
+	return UpdateSize(ctx, a.t.o.Meta, id, func(r *SizeRecord) { r.Churn = found })
 }
 
 // census adds up the colony's objects in a listing.
 type census struct {
-	holdings.Listing
+	SizeListing
 	old time.Time // see Listing.Old
 }
 
 // list counts all versions, also those in gaps. If the server tells none, it counts what it shows.
-func list(ctx context.Context, client *bucket.Client, now holdings.Mark, old time.Time) (holdings.Listing, error) {
-	c := census{holdings.Listing{Mark: now}, old}
+func list(ctx context.Context, client *bucket.Client, now SizeSample, old time.Time) (SizeListing, error) {
+	c := census{SizeListing{SizeSample: now}, old}
 	err := c.versions(ctx, client)
 	if c.Entries == 0 && (errors.Is(err, honeyant.Unsupported) || errors.Is(err, honeyant.Permission) || errors.Is(err, honeyant.Invalid)) {
 		c.Blind = errors.Is(err, honeyant.Permission)
 		err = c.objects(ctx, client)
 	}
-	return c.Listing, err
+	return c.SizeListing, err
 }
 
 func (c *census) versions(ctx context.Context, client *bucket.Client) error {

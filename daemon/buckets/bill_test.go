@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/storage/bucket"
 	"github.com/honeyant/honeyant/storage/bucket/buckettest"
 	"github.com/honeyant/honeyant/storage/chunk"
-	"github.com/honeyant/honeyant/storage/holdings"
 	"github.com/honeyant/honeyant/storage/objects"
 )
 
@@ -257,8 +256,8 @@ func TestBillOutlivesOldDataAndAWrongClock(t *testing.T) {
 		}))
 		r.upload()
 		r.hour()
-		future := holdings.Mark{At: time.Now().Add(3650 * day)}
-		r.must(holdings.Update(r.Context(), r, r.id, func(h *holdings.Record) { h.Listing.Mark, h.Hours = future, []holdings.Mark{future} }))
+		future := buckets.SizeSample{At: time.Now().Add(3650 * day)}
+		r.must(buckets.UpdateSize(r.Context(), r, r.id, func(h *buckets.SizeRecord) { h.Listing.SizeSample, h.Hours = future, []buckets.SizeSample{future} }))
 		r.must(setting.UpdateJSON(r.Context(), r, "buckets.usage", func(l *buckets.Accounts) { (*l)[r.id] = buckets.Account{Month: "2099-01"} }))
 		for range 3 {
 			r.upload()

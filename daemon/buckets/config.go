@@ -15,7 +15,6 @@ import (
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
 	"github.com/honeyant/honeyant/storage/bucket"
-	"github.com/honeyant/honeyant/storage/holdings"
 )
 
 const configSetting = "buckets"
@@ -108,7 +107,7 @@ func (all Configs) Name(id honeyant.StoreID) string {
 
 // Forget removes the settings of a store.
 func Forget(ctx context.Context, d meta.Doer, id honeyant.StoreID) error {
-	if err := holdings.Forget(ctx, d, id); err != nil {
+	if err := forgetSize(ctx, d, id); err != nil {
 		return err
 	}
 	return setting.UpdateJSON(ctx, d, configSetting, func(all *Configs) {

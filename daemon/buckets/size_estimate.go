@@ -2,7 +2,7 @@
 // the time. So it counts only the uploads by which the present files have not grown: each such byte
 // has replaced another, which stays on the bill for a known time.
 
-package holdings
+package buckets
 
 import (
 	"slices"
@@ -11,8 +11,8 @@ import (
 	"github.com/honeyant/honeyant"
 )
 
-// Terms say for how long a bucket bills what the colony has deleted.
-type Terms struct {
+// BillingTerms say for how long a bucket bills what the colony has deleted.
+type BillingTerms struct {
 	Least   time.Duration // the provider's least storage time
 	Locked  time.Duration // from an upload to its removal, if its lock is not renewed; 0: no lock
 	Renewed time.Duration // from the deletion to the removal, if it was
@@ -20,7 +20,7 @@ type Terms struct {
 
 // Estimate returns what the bucket holds now, and will hold at this pace. It is zero before the
 // first listing.
-func (r *Record) Estimate(now Mark, t Terms) honeyant.BucketHoldings {
+func (r *SizeRecord) Estimate(now SizeSample, t BillingTerms) honeyant.BucketHoldings {
 	l := &r.Listing
 	if l.At.IsZero() {
 		return honeyant.BucketHoldings{}
@@ -33,23 +33,23 @@ func (r *Record) Estimate(now Mark, t Terms) honeyant.BucketHoldings {
 	}
 	h.HiddenBytes, h.BilledBytes = h.Bytes-shown, h.Bytes
 	if t.Least > 0 {
-		h.BilledBytes = max(h.Bytes, l.Old+uploaded(r.BilledFrom(now, t), now))
+		h.BilledBytes = max(h.Bytes, l.Old+uploadedBetween(r.BilledFrom(now, t), now))
 	}
 	life := max(t.Least, l.life(t))
 	h.BilledDays = life.Hours() / 24
-	h.ReplacedPerDay = max(perDay(r.Hours, replaced), perDay(r.Days, replaced))
+	h.ReplacedPerDay = max(bytesPerDay(r.Hours, replacedBetween), bytesPerDay(r.Days, replacedBetween))
 	h.ExpectedBytes = max(h.BilledBytes, shown+int64(float64(h.ReplacedPerDay)*h.BilledDays))
-	if h.ReplacedPerDay >= Notable {
+	if h.ReplacedPerDay >= notableChurn {
 		h.Churn = r.Churn
 	}
 	return h
 }
 
-// Notable is the replaced bytes a day from which the colony looks for their directory.
-const Notable = 1e9
+// notableChurn is the replaced bytes a day from which the colony looks for their directory.
+const notableChurn = 1e9
 
 // life returns for how long locks keep a replaced byte, on average.
-func (l *Listing) life(t Terms) time.Duration {
+func (l *SizeListing) life(t BillingTerms) time.Duration {
 	if t.Locked == 0 || l.Recent == 0 {
 		return t.Locked
 	}
@@ -59,7 +59,7 @@ func (l *Listing) life(t Terms) time.Duration {
 
 // BilledFrom returns the mark since which each upload is billed, deleted or not: the last one
 // before the least storage time, or else the first.
-func (r *Record) BilledFrom(now Mark, t Terms) Mark {
+func (r *SizeRecord) BilledFrom(now SizeSample, t BillingTerms) SizeSample {
 	from := now
 	for i, m := range r.Days {
 		if i == 0 || now.At.Sub(m.At) >= t.Least {
@@ -69,16 +69,16 @@ func (r *Record) BilledFrom(now Mark, t Terms) Mark {
 	return from
 }
 
-func uploaded(from, to Mark) int64 { return to.Uploaded - from.Uploaded }
+func uploadedBetween(from, to SizeSample) int64 { return to.Uploaded - from.Uploaded }
 
-// replaced allows new files a hundredth more than their size, for encryption and their metadata.
-func replaced(from, to Mark) int64 {
+// replacedBetween allows new files a hundredth more than their size, for encryption and metadata.
+func replacedBetween(from, to SizeSample) int64 {
 	grown := max(0, to.Stored-from.Stored)
-	return max(0, uploaded(from, to)-grown-grown/100)
+	return max(0, uploadedBetween(from, to)-grown-grown/100)
 }
 
-// perDay returns the median pace between the last marks. A single interval may be a burst.
-func perDay(marks []Mark, bytes func(from, to Mark) int64) int64 {
+// bytesPerDay returns the median pace between the last marks. A single interval may be a burst.
+func bytesPerDay(marks []SizeSample, bytes func(from, to SizeSample) int64) int64 {
 	marks = marks[max(0, len(marks)-paceMarks):]
 	var paces []float64
 	for i := 1; i < len(marks); i++ {
@@ -93,8 +93,8 @@ func perDay(marks []Mark, bytes func(from, to Mark) int64) int64 {
 
 // Lasting returns the part of a month's usage that will go on: not that of a first copy, and of the
 // downloads only those that read uploads back.
-func (r *Record) Lasting(month honeyant.BucketUsage) honeyant.BucketUsage {
-	all, again := perDay(r.Hours, uploaded), perDay(r.Hours, replaced)
+func (r *SizeRecord) Lasting(month honeyant.BucketUsage) honeyant.BucketUsage {
+	all, again := bytesPerDay(r.Hours, uploadedBetween), bytesPerDay(r.Hours, replacedBetween)
 	if all == 0 {
 		return honeyant.BucketUsage{}
 	}
