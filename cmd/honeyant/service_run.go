@@ -147,20 +147,33 @@ func flagsOf(dir string, s *spec.Service) runFlags {
 }
 
 func (o *options) runStored(ctx context.Context, data *supervisor.DataWatch, s *spec.Service, latest func() spec.ServiceReport) error {
-	dir := data.Dir
-	f, args := flagsOf(dir, s), s.Command
+	f := flagsOf(data.Dir, s)
 	f.def, f.latest, f.data = s, latest, data
 	f.replaced = func() bool { return errors.Is(context.Cause(ctx), supervisor.ErrChanged) }
+	spec, err := f.storedCommand(s)
+	if err != nil {
+		return err
+	}
+	code, err := f.run(ctx, o, spec)
+	if err == nil && code != 0 {
+		return command.Silent(code)
+	}
+	return err
+}
+
+// storedCommand returns what the guard starts for a definition.
+func (f *runFlags) storedCommand(s *spec.Service) (none failover.GuardSpec, _ error) {
+	dir, args := f.one, s.Command
 	if s.Recipe != "" {
 		sockets := "/run/" + s.Unit()
 		if err := errors.Join(os.MkdirAll(sockets, 0o755), os.Chown(sockets, int(s.UID), -1)); err != nil {
-			return err
+			return none, err
 		}
 		args = []string{proc.Self.Program(), recipeCommand, s.Recipe, dir, strconv.Itoa(s.Port), sockets}
 	}
 	spec, err := f.check(supervisor.AbsoluteCommand(dir, args))
 	if err != nil {
-		return err
+		return none, err
 	}
 	if s.Recipe != "" {
 		spec.UserEnv = append(spec.UserEnv, database.VerifierVariable+"="+s.Verifier)
@@ -172,11 +185,7 @@ func (o *options) runStored(ctx context.Context, data *supervisor.DataWatch, s *
 	if _, chosen := os.LookupEnv(trustedProxies); !chosen && s.Recipe == "" {
 		spec.UserEnv = append(spec.UserEnv, trustedProxies+"=127.0.0.1,::1,"+forward.Source)
 	}
-	code, err := f.run(ctx, o, spec)
-	if err == nil && code != 0 {
-		return command.Silent(code)
-	}
-	return err
+	return spec, nil
 }
 
 // newStartRecipe returns the command of a recipe's service.
