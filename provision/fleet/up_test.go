@@ -96,7 +96,7 @@ func files(t *testing.T, root string) map[string]string {
 func TestUp(t *testing.T) {
 	root, machines := newMachines(t, "one", "two", "three")
 	o := options(t, machines)
-	plan := Plan{Mount: "/srv/colony", Capacity: "1GiB"}
+	plan := Plan{Mount: "/srv/colony", Capacity: "1GiB", Memory: "96MiB"}
 
 	before := files(t, root)
 	if _, err := Up(t.Context(), o, Plan{Mount: "/srv/colony", DryRun: true}); err != nil {
@@ -132,8 +132,13 @@ func TestUp(t *testing.T) {
 		t.Errorf("where nothing is missing it changes the machines from %v to %v", before, after)
 	}
 	for _, m := range machines {
-		if log, err := os.ReadFile(m.root + ".log"); err != nil || strings.Contains(string(log), secret) {
+		log, err := os.ReadFile(m.root + ".log")
+		if err != nil || strings.Contains(string(log), secret) {
 			t.Errorf("everybody on %s can see the token in the list of processes, %v", m.name(), err)
+		}
+		unquoted := strings.NewReplacer(`'`, "", `"`, "", `\`, "").Replace(string(log))
+		if flags := "--capacity 1GiB --memory 96MiB"; !strings.Contains(unquoted, flags) {
+			t.Errorf("%s has entered the colony without %s", m.name(), flags)
 		}
 	}
 }
