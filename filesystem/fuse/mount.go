@@ -32,8 +32,7 @@ const mostWrite = 1 << 20
 
 // MountOptions configure one mount point. The zero value follows rule 28.
 type MountOptions struct {
-	OnlyOwner bool // only the mounting user has access; by default permissions decide
-	Force     bool // mount over a directory that is not empty
+	Force bool // mount over a directory that is not empty
 	// Guard keeps all users out of the bare directory until Unmount. It needs root.
 	Guard       bool
 	ReadAheadKB int // how far the kernel reads ahead, KiB; default 1024; needs root to take effect
@@ -80,7 +79,7 @@ const capabilities = gofuse.CAP_DONT_MASK | gofuse.CAP_HANDLE_KILLPRIV_V2 | gofu
 func ServerOptions(o MountOptions) *gofuse.MountOptions {
 	o.setDefaults()
 	return &gofuse.MountOptions{
-		AllowOther:              !o.OnlyOwner,
+		AllowOther:              true, // permissions decide
 		Options:                 []string{"default_permissions"},
 		MaxBackground:           background(o.MaxInflight),
 		MaxInflightRequestBytes: o.MaxInflight,

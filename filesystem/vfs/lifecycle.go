@@ -28,7 +28,7 @@ func New(o Options) (*Volume, error) {
 	v.quota = newQuotaCredit(v.o, v.bg, v.client, v.link)
 	v.state = metacache.New(metacache.Options{
 		Volume: o.Volume, Files: files{v}, Context: v.bg.ctx, Start: v.bg.start, Credit: v.quota,
-		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoLeases: o.NoLeases, NoExclusive: o.NoJournal,
+		CacheMemory: o.NameMemory, Memory: o.JournalMemory, TakeNames: o.TakeNames, NoExclusive: o.NoJournal,
 		FlushInterval: o.FlushInterval, Deadline: o.Deadline, SpaceWait: o.SpaceWait, Ledger: o.Ledger, Left: left, Log: o.Log,
 		Late: o.late, NameOf: v.client.names.of, Conflict: func(l Loss, kept *metacache.Copy) { v.writer.conflict(l, kept) },
 		AuthorOf:        func(thread uint32) fence.Authors { return v.fences.AuthorOf(thread, false) },

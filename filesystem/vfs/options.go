@@ -68,7 +68,6 @@ type Options struct {
 	WriteMemory   int64 // bytes written and not yet committed; default 8 MiB
 	ReadMemory    int64 // bytes read ahead; default 8 MiB
 	NameMemory    int64 // names and attributes cached under leases; default 3 MiB
-	NoLeases      bool  // cache none, even if Meta is a session.Leased
 	JournalMemory int64 // state held under exclusive leases; default 4 MiB
 	TakeNames     int   // directory entries fetched per request; default 4096
 	NoJournal     bool  // make no local changes, even if Meta is a session.Leased

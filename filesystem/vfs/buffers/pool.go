@@ -17,7 +17,6 @@ import (
 // the class that fits the write, and moves up as it grows.
 const (
 	classes  = handover.Classes
-	minClass = 4 << 10
 	MinPool  = 64 << 10    // the smallest limit of a pool
 	TopClass = classes - 1 // honeyant.ChunkSize
 )

@@ -35,9 +35,7 @@ type Options struct {
 	Held func(ino honeyant.Ino) bool
 	// Commit commits what was written to a file.
 	Commit func(ctx context.Context, ino honeyant.Ino) error
-	// BeforeUnlock waits for writes that must reach the leader before it frees a lock. May be nil.
-	BeforeUnlock func(ctx context.Context) error
-	// BeforeRelease is called before BeforeUnlock, with the file whose lock is freed. May be nil.
+	// BeforeRelease is called with the file whose lock is about to be freed. May be nil.
 	BeforeRelease func(ctx context.Context, ino honeyant.Ino) error
 	// WriteBack writes back and drops the mapped pages of a file. With compare, other machines may
 	// write other parts of them until the next call. May be nil.

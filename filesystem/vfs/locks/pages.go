@@ -27,10 +27,7 @@ func (t *Table) beforeRelease(ctx context.Context, f *file) error {
 		}
 	}
 	f.written.Store(slices.ContainsFunc(f.list, func(l filelock.Lock) bool { return l.Write }))
-	if t.o.BeforeUnlock == nil {
-		return nil
-	}
-	return t.o.BeforeUnlock(ctx)
+	return nil
 }
 
 // afterGrant is due when a lock is granted, by the leader or under a delegation.

@@ -54,7 +54,6 @@ type Options struct {
 	CacheMemory   int64             // bytes for what is cached under shared leases
 	Memory        int64             // bytes for what is held exclusively
 	TakeNames     int               // directory entries fetched per request
-	NoLeases      bool              // request no leases
 	NoExclusive   bool              // request no exclusive leases
 	FlushInterval time.Duration     // changes are sent before they reach this age
 	Deadline      time.Duration     // how long to wait for the leader

@@ -80,7 +80,7 @@ func New(options Options) *State {
 // session's journal is flushed under s.
 func (st *State) Adopt(s *session.Session) {
 	leased, ok := s.Meta.(session.Leased)
-	if !ok || st.o.NoLeases {
+	if !ok {
 		return
 	}
 	s.Leases = leased
