@@ -201,7 +201,7 @@ func TestBusyDatabaseComesThroughAnExpiry(t *testing.T) {
 
 // The script runs `flock job PRODUCER && touch done && rm old`, and another machine takes job.
 func TestNothingPassesAFileThatIsSetAside(t *testing.T) {
-	atBothLevels(t, func(s *silence, data string) {
+	withBothSizes(t, func(s *silence, data string) {
 		sc, stranger := startScript(s.T), s.process()
 		s.ok(exec.Command("sleep", "0.02").Run()) // start times are in hundredths of a second
 		job := s.hold(sc.commands[0], "job", false)

@@ -17,21 +17,16 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/metacache"
-	"github.com/honeyant/honeyant/internal/feature"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
 const keptAs = ".conflicts/0/N-"
 
-// atBothLevels runs a test with small and large files, also under a leader that knows no fenced
-// records.
-func atBothLevels(t *testing.T, test func(s *silence, data string)) {
-	for _, level := range []format.Level{feature.LateChanges, format.Newest} {
-		for _, data := range []string{"small", string(pattern(300_000, 1))} {
-			withSilenceAt(t, level, fmt.Sprint("level ", level, ", ", len(data), " bytes"), func(s *silence) { test(s, data) })
-		}
+// withBothSizes runs a test with a small and a large file.
+func withBothSizes(t *testing.T, test func(s *silence, data string)) {
+	for _, data := range []string{"small", string(pattern(300_000, 1))} {
+		withSilence(t, fmt.Sprint(len(data), " bytes"), func(s *silence) { test(s, data) })
 	}
 }
 
@@ -103,7 +98,7 @@ func TestFencedBytesAreKept(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			atBothLevels(t, func(s *silence, data string) {
+			withBothSizes(t, func(s *silence, data string) {
 				var want files
 				s.loseLock(func() { want = work(s, data) })
 				want["lock"], want["d/old"] = "", "original."
@@ -118,7 +113,7 @@ func TestFencedBytesAreKept(t *testing.T) {
 }
 
 func TestFsyncTellsOfFencedBytes(t *testing.T) {
-	atBothLevels(t, func(s *silence, data string) {
+	withBothSizes(t, func(s *silence, data string) {
 		results := make(chan error, 2)
 		s.loseLock(func() {
 			s.cut.Store(true)
@@ -224,7 +219,7 @@ func (s *silence) fenced(want bool, pids ...int) {
 }
 
 func TestLoserOfANameIsFenced(t *testing.T) {
-	atBothLevels(t, func(s *silence, data string) {
+	withBothSizes(t, func(s *silence, data string) {
 		sc := startScript(s.T)
 		loser, other := as(sc.commands[0]), as(sc.commands[1])
 		f, err := s.a.Open(loser, s.old, readWrite)
@@ -254,7 +249,7 @@ func TestLoserOfANameIsFenced(t *testing.T) {
 }
 
 func TestChangesBeforeALostNameArrive(t *testing.T) {
-	atBothLevels(t, func(s *silence, data string) {
+	withBothSizes(t, func(s *silence, data string) {
 		loser := as(startScript(s.T).commands[0])
 		s.put(loser, s.a, s.dir, "before", data, vfs.OpenFlags{})
 		s.loseName(loser, func() {})

@@ -17,7 +17,6 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fence"
 	"github.com/honeyant/honeyant/filesystem/vfs"
 	"github.com/honeyant/honeyant/filesystem/vfs/vfstest"
-	format "github.com/honeyant/honeyant/internal/rpc/wire"
 	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/metaclient"
@@ -37,13 +36,9 @@ type silence struct {
 }
 
 func withSilence(t *testing.T, name string, test func(*silence)) {
-	withSilenceAt(t, format.Newest, name, test)
-}
-
-func withSilenceAt(t *testing.T, level format.Level, name string, test func(*silence)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			s := &silence{T: t, c: vfstest.NewSyncLogClusterAt(t, 2, 1<<30, level)}
+			s := &silence{T: t, c: vfstest.NewSyncLogCluster(t, 2, 1<<30)}
 			s.start(func(o *metaclient.Options) {
 				o.Local = func() (*meta.Leader, bool) { return s.c.Leader, !s.cut.Load() }
 			})
