@@ -46,7 +46,7 @@ var safeguards = []safeguard{
 	{"damaged-log", "storage/maintenance/synclog_seal.go", "r.check(ctx, l, store)", "r.s.o.SyncLogs.Seal(ctx, l.ID, store)", "flip-sync-log", `lost: .* appends/`},
 	{"record-of-losses", "storage/maintenance/synclog.go", "op.Lost = &record.Loss{", "_ = &record.Loss{", "flip-sync-logs", `lost: .* appends/`},
 	{"far-inherited", "meta/tx_naming.go", "o = ownPolicy{h.then(o)", "h.Far = honeyant.FarPlace{}; o = ownPolicy{h.then(o)", "restore-bucket", lostData + "|" + saysLost},
-	{"kept-for-backup", "storage/maintenance/restorable.go", "if !needed || k.s.o.Points == nil {", "if !needed || true {", "restore-rewritten", lostData + "|" + saysLost},
+	{"kept-for-backup", "storage/maintenance/restorable.go", "if !use.Rewritten && !unknown || k.s.o.Points == nil {", "if !use.Rewritten && !unknown || true {", "restore-rewritten", lostData + "|" + saysLost},
 }
 
 // takeOut returns the path of the safeguard's file, and its text without the safeguard.
