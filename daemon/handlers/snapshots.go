@@ -19,7 +19,7 @@ type leaderSnapshots struct {
 }
 
 func (ls *leaderSnapshots) listSnapshots(ctx context.Context, _ api.None) ([]snapshot.Snapshot, error) {
-	k, _, err := ls.keeper()
+	k, _, err := ls.manager()
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +27,7 @@ func (ls *leaderSnapshots) listSnapshots(ctx context.Context, _ api.None) ([]sna
 }
 
 func (ls *leaderSnapshots) snapshotsHaving(ctx context.Context, req snapshot.Request) ([]snapshot.Version, error) {
-	k, _, err := ls.keeper()
+	k, _, err := ls.manager()
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (ls *leaderSnapshots) snapshotsHaving(ctx context.Context, req snapshot.Req
 }
 
 func (ls *leaderSnapshots) removeSnapshot(ctx context.Context, req snapshot.Request) (api.None, error) {
-	k, _, err := ls.keeper()
+	k, _, err := ls.manager()
 	if err != nil {
 		return api.None{}, err
 	}
@@ -43,7 +43,7 @@ func (ls *leaderSnapshots) removeSnapshot(ctx context.Context, req snapshot.Requ
 }
 
 func (ls *leaderSnapshots) beginSnapshot(ctx context.Context, req snapshot.Request) (snapshot.Snapshot, error) {
-	k, g, err := ls.keeper()
+	k, g, err := ls.manager()
 	if err != nil {
 		return snapshot.Snapshot{}, err
 	}
@@ -56,7 +56,7 @@ func (ls *leaderSnapshots) beginSnapshot(ctx context.Context, req snapshot.Reque
 }
 
 func (ls *leaderSnapshots) beginRestore(ctx context.Context, w snapshot.Wanted) (snapshot.Restored, error) {
-	k, g, err := ls.keeper()
+	k, g, err := ls.manager()
 	if err != nil {
 		return snapshot.Restored{}, err
 	}
@@ -64,7 +64,7 @@ func (ls *leaderSnapshots) beginRestore(ctx context.Context, w snapshot.Wanted) 
 }
 
 func (ls *leaderSnapshots) restoreProgress(_ context.Context, req snapshot.RestoredRequest) (snapshot.Restored, error) {
-	k, _, err := ls.keeper()
+	k, _, err := ls.manager()
 	if err != nil {
 		return snapshot.Restored{}, err
 	}
@@ -72,7 +72,7 @@ func (ls *leaderSnapshots) restoreProgress(_ context.Context, req snapshot.Resto
 }
 
 func (ls *leaderSnapshots) listSchedules(ctx context.Context, _ api.None) ([]snapshot.Schedule, error) {
-	k, _, err := ls.keeper()
+	k, _, err := ls.manager()
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (ls *leaderSnapshots) listSchedules(ctx context.Context, _ api.None) ([]sna
 }
 
 func (ls *leaderSnapshots) changeSchedule(ctx context.Context, req snapshot.ScheduleRequest) (api.None, error) {
-	k, _, err := ls.keeper()
+	k, _, err := ls.manager()
 	switch {
 	case err != nil:
 		return api.None{}, err
@@ -93,7 +93,7 @@ func (ls *leaderSnapshots) changeSchedule(ctx context.Context, req snapshot.Sche
 }
 
 // keeper has the snapshots, and the workers that make them, if this node leads.
-func (ls *leaderSnapshots) keeper() (*snapshot.Manager, *worker.Group, error) {
+func (ls *leaderSnapshots) manager() (*snapshot.Manager, *worker.Group, error) {
 	s, err := jobsOf(ls.leading)
 	if err != nil {
 		return nil, nil, err

@@ -198,7 +198,7 @@ func Start(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o.withDefaults()}
 	s.ctx, s.stop = context.WithCancel(ctx)
 	s.group.Steer = o.Steer
-	s.keep = newKeeper(s)
+	s.keep = newDeletionGuard(s)
 	s.heal = newHealer(s)
 	s.reclaim = &reclaimer{s: s, seen: newSightings[deadChunk](reclaimKept)}
 	s.repack = &repacker{packWriter: packWriter{s: s}, seen: newSightings[sparse](repackKept)}

@@ -58,7 +58,7 @@ var (
 		errors.New("old copies wait for a backup of the metadata that knows the new stores; run honeyant backup now"))
 )
 
-func newKeeper(s *Service) *deletionGuard {
+func newDeletionGuard(s *Service) *deletionGuard {
 	return &deletionGuard{s: s, held: newSightings[heldChunk](reclaimKept)}
 }
 
