@@ -18,7 +18,8 @@ REGISTRY = registry.example/honeyant
 ARCHS ?= amd64 arm64
 
 .DEFAULT_GOAL := help
-.PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' $(MAKEFILE_LIST))
+TARGETS := $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' $(MAKEFILE_LIST))
+.PHONY: $(TARGETS)
 
 help: ## list the targets; NAME=torture shows that suite, and what it lacks here
 ifeq ($(origin NAME),command line)
@@ -74,6 +75,11 @@ test: ## the short tests of the file system and its stores, or those of PACKAGES
 unexport NAME
 suite: ## list the long suites; NAME=torture runs one, and NAME=all each test
 	@test/suite.sh $(if $(filter command,$(origin NAME)),$(NAME))
+
+SUITES := $(filter-out $(TARGETS),all nightly $(shell sed -n '/^.. Tests/,$$s/^\([a-z][^:]*\):.*/\1/p' test/suites.txt 2>/dev/null))
+.PHONY: $(SUITES)
+$(SUITES):
+	@echo "$@ is a suite. To run it: make suite NAME=$@" >&2; exit 1
 
 lint: ## gofmt, vet, staticcheck, and the form of the source and the manual
 	@test/suite.sh lint

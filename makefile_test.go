@@ -240,3 +240,11 @@ speed: is no test
 		t.Errorf("with KEEP_GOING: %v\n%s", err, out)
 	}
 }
+
+func TestASuiteThatIsTypedAsATargetNamesItsCommand(t *testing.T) {
+	for _, name := range []string{"tutorial", "torture", "nightly"} {
+		if out, err := tryMake(t, name); err == nil || !strings.Contains(out, "make suite NAME="+name) {
+			t.Errorf("%s: %v\n%s", name, err, out)
+		}
+	}
+}
