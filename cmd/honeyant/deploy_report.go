@@ -150,6 +150,7 @@ func (r *releaseReport) show(a *deploy.Application, out deploy.Outcome) {
 		text = "Nothing has changed. " + text
 	}
 	command.Printf(os.Stdout, "%s\n", text)
+	showOrigin(os.Stdout, a.Current, out.Release)
 	if r.Service != nil && r.Service.Name != "" {
 		command.Printf(os.Stdout, "It runs on %s.\n", r.Service.Name)
 	}
@@ -165,6 +166,13 @@ func (r *releaseReport) show(a *deploy.Application, out deploy.Outcome) {
 		showLocalData(os.Stdout, s)
 		showFailures(os.Stdout, &s.ServiceStatus)
 		showUnable(os.Stdout, "it", s.Unable)
+	}
+}
+
+// showOrigin names the release that a rollback has brought back, since its own number is a new one.
+func showOrigin(w io.Writer, was, now *spec.ReleaseRecord) {
+	if now.Cause.BackTo != 0 && (was == nil || was.Number != now.Number) {
+		command.Printf(w, "It has the files of release %d again.\n", now.Cause.BackTo)
 	}
 }
 

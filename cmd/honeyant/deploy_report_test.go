@@ -24,3 +24,15 @@ func TestTheWaysToKeptDataAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestARollbackNamesTheReleaseThatIsBack(t *testing.T) {
+	second, third := &spec.ReleaseRecord{Number: 2}, &spec.ReleaseRecord{Number: 3}
+	third.SetCause(spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: 1})
+	var text strings.Builder
+	showOrigin(&text, nil, second)
+	showOrigin(&text, second, third)
+	showOrigin(&text, third, third) // a restart
+	if text.String() != "It has the files of release 1 again.\n" {
+		t.Error(&text)
+	}
+}

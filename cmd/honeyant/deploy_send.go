@@ -34,8 +34,16 @@ func sendParcel(cmd *cobra.Command, o *options, r *source.Request) error {
 	defer from.Close()
 	sent := make(chan error, 1)
 	s := source.Sender{Request: r, To: to, From: from, Output: os.Stdout, Progress: showSending()}
+	ctx, dismiss := context.WithCancel(cmd.Context())
+	defer dismiss()
+	ended := make(chan struct{})
+	s.Dismiss = func() {
+		dismiss()
+		<-ended
+	}
 	go func() { sent <- s.Run() }()
-	code, err := runReceiver(cmd, o, r, theirInput, theirOutput)
+	code, err := runReceiver(ctx, cmd, o, r, theirInput, theirOutput)
+	close(ended)
 	_ = errors.Join(theirInput.Close(), theirOutput.Close()) // the sender ends then
 	unsent := <-sent
 	for _, text := range unreached(cmd.Context(), s.Entrances) {
@@ -44,6 +52,8 @@ func sendParcel(cmd *cobra.Command, o *options, r *source.Request) error {
 	switch {
 	case err != nil && cmd.Context().Err() != nil:
 		return errors.New("interrupted. If all files have arrived, the deploy may go on; see: honeyant app ls")
+	case err != nil && ctx.Err() != nil:
+		return unsent
 	case err != nil:
 		return err
 	case len(s.Unnamed) > 0:
@@ -51,14 +61,14 @@ func sendParcel(cmd *cobra.Command, o *options, r *source.Request) error {
 	case len(s.Ways) > 0:
 		return &source.Undecided{Source: r.Source, Ways: s.Ways}
 	case errors.Is(unsent, source.ErrNoGreeting):
-		return fmt.Errorf("%w. If the colony runs an older honeyant than this machine, run: honeyant upgrade", unsent)
+		return fmt.Errorf("%w. If the colony runs an older honeyant than this machine, run honeyant upgrade with all machines", unsent)
 	case unsent != nil || code == 0:
 		return unsent
 	}
 	return command.Silent(code)
 }
 
-func runReceiver(cmd *cobra.Command, o *options, r *source.Request, in, out *os.File) (code int, _ error) {
+func runReceiver(ctx context.Context, cmd *cobra.Command, o *options, r *source.Request, in, out *os.File) (code int, _ error) {
 	args := []string{receiveCommand, fmt.Sprint("--json=", o.json)}
 	opts, local, err := findColony(cmd)
 	if err != nil {
@@ -70,7 +80,7 @@ func runReceiver(cmd *cobra.Command, o *options, r *source.Request, in, out *os.
 		return 0, err
 	}
 	if !local {
-		code, err = fleet.Pipe(cmd.Context(), opts, in, out, args)
+		code, err = fleet.Pipe(ctx, opts, in, out, args)
 		if honeyant.KindOf(err) == honeyant.NotExist {
 			return 0, errNoColony
 		}
@@ -81,7 +91,7 @@ func runReceiver(cmd *cobra.Command, o *options, r *source.Request, in, out *os.
 		return 0, command.Usagef("nothing was deployed, because %s has gone over ssh before, and this machine has a colony of its own. "+
 			"To choose, add --colony %s or --dir %s", r.Source, went[0], o.dir)
 	}
-	return runSelf(cmd.Context(), in, out, append(args, "--dir", o.dir))
+	return runSelf(ctx, in, out, append(args, "--dir", o.dir))
 }
 
 func runSelf(ctx context.Context, in, out *os.File, args []string) (code int, _ error) {

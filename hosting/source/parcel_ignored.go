@@ -101,7 +101,7 @@ func (r *Request) omitIgnored() error {
 	}
 	for _, name := range local.Sorted() {
 		if !named.Spells(name) {
-			return fmt.Errorf("the colony's honeyant is older than this one, and would deploy %s. Run honeyant upgrade, or add --exclude or --include with %s",
+			return fmt.Errorf("the colony's honeyant is older than this one, and would deploy %s. Run honeyant upgrade with all machines, or add --exclude or --include with %s",
 				name, shell.Word(Literal(name)))
 		}
 	}

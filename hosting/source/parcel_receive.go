@@ -39,7 +39,7 @@ func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
 		DotEnv   map[string]string `json:"dot_env"`  // and may send this instead
 	}{Request: &r.Request}
 	if err := d.Decode(&sent); err != nil {
-		return nil, fmt.Errorf("the deploy cannot be read; if your honeyant is newer than the colony's, run honeyant upgrade: %w", err)
+		return nil, fmt.Errorf("the deploy cannot be read; if your honeyant is newer than the colony's, run honeyant upgrade with all machines: %w", err)
 	}
 	r.from = bufio.NewReader(io.MultiReader(d.Buffered(), r.from))
 	if end, _ := r.from.ReadByte(); end != '\n' || r.Request.Manifest == nil {

@@ -25,7 +25,7 @@ var ErrNoGreeting = errors.New("the colony has not begun to receive")
 
 // errReplacesSites means that the member runs 0.8.0.
 var errReplacesSites = errors.New("the colony's honeyant is older than this one, and would remove the host names and the login that you leave out. " +
-	"Run honeyant upgrade, or deploy without --site and the site's flags")
+	"Run honeyant upgrade with all machines, or deploy without --site and the site's flags")
 
 // Sender sends one Request.
 type Sender struct {
@@ -36,6 +36,9 @@ type Sender struct {
 
 	// Progress is called while files are sent, at last with sent equal to total.
 	Progress func(sent, total int64)
+	// Dismiss, if set, ends a receiver that is too old for the request. It is called before the
+	// input is closed, of which that receiver would complain.
+	Dismiss func()
 
 	// Entrances are those that the receiver has named, once Run has returned.
 	Entrances []Entrance
@@ -61,6 +64,9 @@ func (s *Sender) Run() error {
 func (s *Sender) send(lines *bufio.Reader) error {
 	request, err := s.greet(lines)
 	if err != nil {
+		if s.Dismiss != nil && !errors.Is(err, ErrNoGreeting) {
+			s.Dismiss()
+		}
 		return err
 	}
 	packed, _ := flate.NewWriter(s.To, flate.BestSpeed) // the level is valid

@@ -159,3 +159,21 @@ func TestAnIgnoreFileAsEditorsSaveIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOldReceiverIsDismissedBeforeItsInputEnds(t *testing.T) {
+	for said, want := range map[string]bool{greeting + "\n": true, "": false} {
+		_, to, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		dismissed := false
+		s := Sender{Request: &Request{}, To: to, From: strings.NewReader(said), Output: io.Discard}
+		s.Dismiss = func() {
+			_, closed := to.Stat()
+			dismissed = closed == nil
+		}
+		if err := s.Run(); dismissed != want || want && !strings.Contains(fmt.Sprint(err), "upgrade USER@HOST") {
+			t.Errorf("after %q: dismissed is %t, %v", said, dismissed, err)
+		}
+	}
+}
