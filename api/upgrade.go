@@ -53,9 +53,9 @@ func (w *UpgradeWaiting) String() string {
 	return fmt.Sprintf("%s (%s), which runs %s", w.Node, w.Name, w.Version)
 }
 
-// Text describes the state and the possible next steps.
-func (r *UpgradeReply) Text() string {
-	text := r.state()
+// Text describes the state and the possible next steps. finish says that a finish was asked for.
+func (r *UpgradeReply) Text(finish bool) string {
+	text := r.state(finish)
 	if len(r.Off) == 0 {
 		return text
 	}
@@ -63,20 +63,22 @@ func (r *UpgradeReply) Text() string {
 		". One that comes back too old for them is refused until you install this version there."
 }
 
-func (r *UpgradeReply) state() string {
+func (r *UpgradeReply) state(finish bool) string {
 	var waits []string
 	for n := range r.Waits {
 		waits = append(waits, r.Waits[n].String())
 	}
 	switch {
 	case len(waits) > 0:
-		return fmt.Sprintf("New formats wait for %s.\nUpgrade it, or take it out for good: honeyant node remove. Until then each machine can go back to its old version.\nWhat the colony lacks meanwhile: honeyant help older-releases", strings.Join(waits, ", "))
+		return fmt.Sprintf("New formats wait for %s.\nUpgrade it, or take it out for good: honeyant node remove. Until then, an upgrade that went one by one can be rolled back.\nWhat the colony lacks meanwhile: honeyant help older-releases", strings.Join(waits, ", "))
 	case r.Next > r.Level && r.Held:
 		return "All machines support the new formats. These are held back, so that an upgrade that went one by one can be rolled back.\nTo use them: honeyant upgrade --finish"
 	case r.Next > r.Level:
-		return fmt.Sprintf("All machines support the new formats. These are used in %.0f s; then no machine can go back to its old version.\nTo keep the way back: honeyant upgrade --hold", r.InSeconds)
+		return fmt.Sprintf("All machines support the new formats. These are used in %.0f s; then no machine can go back to its old version.\nTo keep the way back from an upgrade that went one by one: honeyant upgrade --hold", r.InSeconds)
 	case r.Held:
 		return "The colony uses all formats that its machines know. New ones will be held back; to let them come: honeyant upgrade --finish"
+	case finish:
+		return "The upgrade is finished. The colony uses all formats that its machines know."
 	}
 	return "The colony uses all formats that its machines know. There is nothing to do."
 }

@@ -36,6 +36,7 @@ func TestHelpFindsWords(t *testing.T) {
 		"databases": "Databases", "database": "databases ", "postgres": "databases ", "mariadb": "databases ", "mysql": "databases ", "redis": "databases ", "sqlite": "databases ",
 		"kubernetes": "Kubernetes", "k8s": "kubernetes ", "csi": "kubernetes ", "ReadWriteMany": "kubernetes ",
 		"minio": "Coming from MinIO", "gluster": "moving ", "glusterfs": "moving ", "migrate from nfs": "moving ", "witness": "Two stores and a witness", "laptop": "Laptops", "waits for its key": "encryption ",
+		"io_uring": "upgrading#what-can-go-wrong",
 	} {
 		out, code := output(t, append([]string{"help"}, strings.Fields(words)...)...)
 		first, _, _ := strings.Cut(out, "\n")
@@ -255,5 +256,11 @@ func TestMessagesNamePagesThatTheProgramHas(t *testing.T) {
 	})
 	if err != nil || checked < 20 {
 		t.Errorf("checked %d messages: %v", checked, err)
+	}
+}
+
+func TestTheHelpOfUmountNamesBindMounts(t *testing.T) {
+	if out, _ := output(t, "help", "umount"); !strings.Contains(strings.Join(strings.Fields(out), " "), "bind mounts") {
+		t.Error(out)
 	}
 }

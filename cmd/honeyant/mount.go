@@ -119,7 +119,7 @@ func newUmount(o *options) *cobra.Command {
 	return &cobra.Command{
 		Use: "umount PATH", Short: "Unmount a directory permanently", Args: cobra.ExactArgs(1),
 		Long: "Flushes pending writes, unmounts the directory and forgets the mount. " +
-			"Stop its programs first: their open files fail from then on. Also works without the daemon.",
+			"Stop its programs first: their open files fail from then on, and so do bind mounts of it, such as those of containers. Also works without the daemon.",
 		Example: "  honeyant umount /srv/colony",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := pointArg(args[0])

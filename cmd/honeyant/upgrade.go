@@ -24,7 +24,7 @@ func newUpgrade(o *options) *cobra.Command {
 			"This version and 0.8.0 can run together. New data formats stay disabled until you run " +
 			"--finish. After that, no machine can be rolled back.\n\n" +
 			"A colony with the formats of an older release cannot be upgraded one by one. The command asks, stops all its machines, installs this version and starts them. " +
-			"There is no way back from that. A script must say --yes.\n\n" +
+			"There is no way back from that, so it finishes at once. A script must say --yes.\n\n" +
 			"An upgrade also closes the files, ports and directories that older releases have left open. The command lists them first, each with the command that keeps it open, " +
 			"and asks if it has a terminal. --finish waits until they are closed.\n\n" +
 			"Without arguments, shows the progress of a manual upgrade. In a manual upgrade, new formats " +

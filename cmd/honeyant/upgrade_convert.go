@@ -60,7 +60,7 @@ func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) 
 	var r upgradeReport
 	if only, _ := cmd.Flags().GetBool(fleet.ListFlag); only { // upgrade.go defines it
 		if level, err := formatLevel(ctx, call); err == nil && level < feature.Conversion {
-			showCloses(os.Stdout, listCloses(ctx, o))
+			showCloses(os.Stdout, listCloses(ctx, o), wire.Level(level) < wire.Oldest)
 		}
 		return nil
 	}
@@ -81,7 +81,7 @@ func showUpgrade(cmd *cobra.Command, o *options, hold, finish bool) (err error) 
 	if o.json {
 		err = command.PrintJSON(os.Stdout, r)
 	} else {
-		r.show(os.Stdout)
+		r.show(os.Stdout, finish)
 	}
 	if err == nil && finish && r.Conversion != nil && len(r.Conversion.Failures) > 0 {
 		return command.Silent(command.Failed)
@@ -150,7 +150,8 @@ func listCloses(ctx context.Context, o *options) []convert.Item {
 	return items
 }
 
-func showCloses(w io.Writer, items []convert.Item) {
+// showCloses gets stops for an older colony, whose upgrade always finishes at once.
+func showCloses(w io.Writer, items []convert.Item, stops bool) {
 	if len(items) == 0 {
 		return
 	}
@@ -161,13 +162,17 @@ func showCloses(w io.Writer, items []convert.Item) {
 			fmt.Fprintln(w, "   ", command.Clean(strings.TrimSpace(line)))
 		}
 	}
+	if stops {
+		fmt.Fprintln(w, "Such downloads and calls fail until you have run the commands.")
+		return
+	}
 	fmt.Fprintln(w, "There is a gap: files, ports and callers close as the machines are upgraded, and the commands need the finish.")
 	fmt.Fprintln(w, "Such downloads and calls fail until you have run them. To shorten that, upgrade with --finish, which rules out --back.")
 	fmt.Fprintln(w, "A site keeps its downloads throughout if it gets --private publish first, which serves all its files.")
 }
 
-func (r *upgradeReport) show(w io.Writer) {
-	showCloses(w, r.Closes)
+func (r *upgradeReport) show(w io.Writer, finish bool) {
+	showCloses(w, r.Closes, wire.Level(r.Level) < wire.Oldest)
 	p := r.Conversion
 	if p != nil && len(p.Outcomes) > 0 {
 		fmt.Fprintln(w, "What the upgrade has done:")
@@ -176,7 +181,7 @@ func (r *upgradeReport) show(w io.Writer) {
 		}
 	}
 	if p == nil || p.Done {
-		fmt.Fprintln(w, r.Text())
+		fmt.Fprintln(w, r.Text(finish))
 		if len(r.Waits) == 0 && r.Next < uint32(wire.Newest) {
 			fmt.Fprintln(w, "This program is newer than theirs. To install it: honeyant upgrade USER@HOST...")
 		}

@@ -30,7 +30,8 @@ func TestAdviceFitsTheCause(t *testing.T) {
 		"a far machine is down": {func(s *alerts.Snapshot) {
 			s.Machines[1].State, s.Machines[1].Far = honeyant.NodeDown, true
 		}, "honeyant node remove n2", "--replace"},
-		"held at level 8": {func(s *alerts.Snapshot) { s.HeldLevel = 8 }, "upgrade --finish", "degraded"},
+		"held at level 8":   {func(s *alerts.Snapshot) { s.HeldLevel = 8 }, "upgrade --finish", "degraded"},
+		"held after a stop": {func(s *alerts.Snapshot) { s.HeldLevel = 8 }, "that went one by one", "Each machine"},
 		"a laptop with a full disk and a missing mount": {func(s *alerts.Snapshot) {
 			m := &s.Machines[2]
 			m.Laptop, m.Stores, m.Habits.Disk = true, nil, filled(99, 0, 0)

@@ -36,5 +36,5 @@ func (v *view) heldFormats() {
 		return
 	}
 	v.add(Finding{Key: "upgrade/held", Level: Notice, Shown: true, Title: "The upgrade is not finished: new formats are held back.",
-		Cause: "Each machine can still go back to its old version. The features that need the new formats are off.", Do: "honeyant upgrade --finish"})
+		Cause: "The features that need the new formats are off. Until the finish, an upgrade that went one by one can be rolled back.", Do: "honeyant upgrade --finish"})
 }

@@ -44,7 +44,7 @@ func TestUpgradeAwaitsTheFirstHeartbeats(t *testing.T) {
 			lu := &leaderUpgrade{tracker: freshTracker{state: c.state, heard: began.Add(c.heard)}}
 			r, err := lu.upgradeState(t.Context(), api.UpgradeRequest{})
 			if took := time.Since(began); err != nil || len(r.Waits) != c.waits || took != c.took {
-				t.Errorf("%+v: after %v: %s, %v", c, took, r.Text(), err)
+				t.Errorf("%+v: after %v: %s, %v", c, took, r.Text(false), err)
 			}
 		})
 	}

@@ -1,12 +1,14 @@
 package doctor
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/config"
 )
 
 func TestAnOutageIsBad(t *testing.T) {
@@ -35,5 +37,18 @@ func TestALockedMachineIsNamedWithoutALeader(t *testing.T) {
 	found := checkMachines(&api.Status{Nodes: []api.NodeStatus{{ID: "n2", Locked: true, Reason: "It waits for the key."}}})
 	if len(found) != 1 || !strings.Contains(found[0].Text, "waits for the key") {
 		t.Errorf("%+v", found)
+	}
+}
+
+func TestThePortOfADaemonThatWaitsIsNoFault(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	for why, want := range map[error]Level{config.OlderColony("too few voters"): Note, config.ErrClone: Note, os.ErrNotExist: Bad} {
+		if f := checkPort(ln.Addr().String(), daemonNow{err: why}); f.Level != want {
+			t.Errorf("%v: %+v", why, f)
+		}
 	}
 }

@@ -138,6 +138,10 @@ func checkPort(listen string, now daemonNow) Finding {
 		f.Level, f.Text = Note, listen+" is in use, probably by this node's daemon, which is stopping"
 		return f
 	}
+	if err != nil && (errors.Is(now.err, config.ErrOlderColony) || errors.Is(now.err, config.ErrClone)) {
+		f.Level, f.Text = Note, listen+" is in use, probably by this node's daemon, which waits"
+		return f
+	}
 	if err != nil && now.hidden() {
 		f.Level, f.Text, f.Mend = Note, listen+" is in use, probably by this node's daemon", "sudo honeyant doctor"
 		return f

@@ -108,7 +108,7 @@ func (c *consent) give(ctx context.Context, h *host) error {
 	}
 	said, err := h.do(ctx, call{words: append([]string{"present", "node", "allow"}, h.allow...)})
 	if isRefusal(err) {
-		return fmt.Errorf("it cannot allow %s; if its honeyant is older, run honeyant upgrade first: %w", strings.Join(h.allow, " and "), err)
+		return fmt.Errorf("it cannot allow %s; if its honeyant is older, first run honeyant upgrade with all machines: %w", strings.Join(h.allow, " and "), err)
 	}
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/config"
 )
 
 // This test program is also what the tests need around the fleet: the ssh that is found in PATH,
@@ -134,6 +135,7 @@ const (
 	finished    = "finished"   // its colony has the newest formats
 	unstored    = "unstored"   // its mount has writes that do not get stored
 	lostChunk   = "lost-chunk" // its colony has lost one
+	waiting     = "var/lib/honeyant/awaits-upgrade"
 	draining    = "var/lib/honeyant/draining"
 	setAside    = "var/lib/honeyant/removed-1/colony"
 )
@@ -352,6 +354,9 @@ func actHoneyant(args []string) int {
 		}
 		return print(stored)
 	}
+	if m.has(waiting) {
+		return refuse(3, config.OlderColony("an older honeyant still runs").Error())
+	}
 	if !m.runs() {
 		return refuse(3, "no daemon answers")
 	}
@@ -372,6 +377,9 @@ func actHoneyant(args []string) int {
 		if slices.Contains(args, "--"+ListFlag) {
 			fmt.Print(m.read("closes"))
 			return 0
+		}
+		if slices.Contains(args, "--finish") {
+			m.write(finished, "")
 		}
 		return print(map[string]any{"level": m.level(), "next": 9})
 	case "node allow":

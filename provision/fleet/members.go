@@ -16,6 +16,9 @@ func (h *host) wake(ctx context.Context) (err error) {
 		return nil
 	}
 	h.view, err = h.status(ctx)
+	if waits := h.checkWaits(ctx, err); waits != nil {
+		return waits
+	}
 	switch {
 	case err == nil, errors.Is(err, honeyant.Unavailable), ctx.Err() != nil, h.failsAsRemoved(ctx, err):
 	case h.encrypted() && !h.has(ctx, h.keyFile):

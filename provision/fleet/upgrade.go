@@ -37,8 +37,8 @@ const wholeTime = 15 * time.Minute
 
 // Upgrade installs this program, or the previous one, on one machine at a time, and only while the
 // colony is healthy. If a machine fails to start, it gets its old program back and the upgrade
-// stops. A colony below wire.Oldest is stopped as a whole instead. New formats are held back until
-// Finish. It returns the final output of `honeyant upgrade`.
+// stops. New formats are held back until Finish. A colony below wire.Oldest is instead stopped as a
+// whole, and finished at once. It returns the final output of `honeyant upgrade`.
 // Errors: NotPermitted if nothing was changed.
 func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 	f, err := newFleet(o)
@@ -54,7 +54,7 @@ func Upgrade(ctx context.Context, o Options, change Change) (string, error) {
 		if err := stageAll(ctx, f); err != nil {
 			return "", err
 		}
-		if err := (olderColony{f}).upgrade(ctx, change); err != nil {
+		if err := (olderColony{f}).upgrade(ctx, &change); err != nil {
 			return "", err
 		}
 	}

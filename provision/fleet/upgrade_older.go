@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/human"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
 )
@@ -38,8 +39,9 @@ var (
 type olderColony struct{ *fleet }
 
 // upgrade changes the machines whose stored level is below wire.Oldest. It goes by their
-// disks, so it also resumes when daemons are stopped or wait for each other.
-func (f olderColony) upgrade(ctx context.Context, change Change) error {
+// disks, so it also resumes when daemons are stopped or wait for each other. Once the user has
+// agreed to the stop, it sets change.Finish: there is no way back to keep.
+func (f olderColony) upgrade(ctx context.Context, change *Change) error {
 	f.each(func(h *host) error { return h.readStored(ctx) })
 	if err := f.refused(); err != nil {
 		return err
@@ -61,9 +63,10 @@ func (f olderColony) upgrade(ctx context.Context, change Change) error {
 		return err
 	}
 	if wire.Level(newest.Level) < wire.Oldest { // otherwise only stragglers are left, which cannot serve
-		if err := f.askToStop(ctx, newest, change); err != nil {
+		if err := f.askToStop(ctx, newest, *change); err != nil {
 			return err
 		}
+		change.Finish = true
 	}
 	return older.stopAndUpgrade(ctx)
 }
@@ -142,6 +145,7 @@ func stopNotice(level wire.Level, off []string) string {
 		"* All machines stop together. Sites and services are down until they have started again.",
 		"* The mounts end, and programs lose their open files. End those that write there: writes during the stop may be lost.",
 		"* The formats are migrated at the start. There is no way back to the older version.",
+		"* So the upgrade is finished at once, which closes the files, ports and directories that older releases have left open.",
 	}
 	if len(off) > 0 {
 		lines = append(lines, "* These machines are off, and are refused until they have this version: "+strings.Join(off, ", "))
@@ -222,7 +226,7 @@ func (f olderColony) resume(ctx context.Context, h *host) error {
 	return err
 }
 
-// checkResumed holds the next formats back at once, since they would come by themselves.
+// checkResumed holds the next formats back at once, since they must not come before the gateways.
 func (f olderColony) checkResumed(ctx context.Context, h *host) error {
 	if s, err := h.status(ctx); err == nil && !fromClient(&s) {
 		if _, err := h.formats(ctx, "--hold"); err != nil {
@@ -256,6 +260,19 @@ func (f olderColony) checkResumed(ctx context.Context, h *host) error {
 	return nil
 }
 
+// checkWaits explains a failed status if the daemon runs, but waits for the upgrade of its colony.
+// The daemon's marker alone does not tell, since a power cut leaves it behind.
+func (h *host) checkWaits(ctx context.Context, failure error) error {
+	if failure == nil || errors.Is(failure, honeyant.Unavailable) || !h.has(ctx, config.Layout(nodeDir).UpgradeFile()) {
+		return nil
+	}
+	if pid, _ := h.do(ctx, call{words: []string{"daemon"}}); strings.TrimSpace(pid) == "" {
+		return nil
+	}
+	return fmt.Errorf("%w\nTo go on, name all machines: honeyant upgrade USER@HOST...\n"+
+		"To go back, install the older program there by hand, and restart its daemon", failure)
+}
+
 // checkLevel keeps Up from adding a machine that would only wait for an upgrade.
 func checkLevel(ctx context.Context, first *host, hosts []*host) error {
 	if first == nil || !slices.ContainsFunc(hosts, func(h *host) bool { return !h.member }) {
@@ -265,7 +282,7 @@ func checkLevel(ctx context.Context, first *host, hosts []*host) error {
 	err := first.ask(ctx, &now, call{words: []string{"present", "upgrade", "--json"}})
 	exit := new(exitError)
 	if err == nil && wire.Level(now.Level) < wire.Oldest || errors.As(err, &exit) && exit.code == refused && !first.isClient() {
-		return errors.New("nothing was changed: the colony has formats from before 0.8.0, which this version does not serve. Run honeyant upgrade first")
+		return errors.New("nothing was changed: the colony has formats from before 0.8.0, which this version does not serve. Upgrade it first: honeyant upgrade USER@HOST...")
 	}
 	return nil // joining reports any other trouble
 }

@@ -107,4 +107,22 @@ func TestAnOlderColonyKeepsItsWritesAndGetsItsGateway(t *testing.T) {
 	if _, err := Upgrade(t.Context(), both, agree); err != nil || m.read(serving) != "new" || !strings.Contains(said.String(), "too few copies") {
 		t.Errorf("with a lost chunk the %s gateway serves: %v\n%s", m.read(serving), err, &said)
 	}
+	if !m.has(finished) {
+		t.Error("the new formats are held back, though there is no way back")
+	}
+}
+
+func TestADaemonThatWaitsIsNotStarted(t *testing.T) {
+	_, machines := newMachines(t, "one")
+	o := options(t, machines)
+	if _, err := Up(t.Context(), o, Plan{}); err != nil {
+		t.Fatal(err)
+	}
+	machines[0].write(waiting, "")
+	var said strings.Builder
+	o.Say = func(_, text string) { said.WriteString(text + "\n") }
+	_, err := Upgrade(t.Context(), o, Change{Back: true})
+	if text := said.String(); err == nil || strings.Contains(text, "does not run") || !strings.Contains(text, "install the older program there") {
+		t.Errorf("%v:\n%s", err, text)
+	}
 }

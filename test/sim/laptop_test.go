@@ -105,8 +105,8 @@ func TestAnAbsentMachineIsLabelledALaptop(t *testing.T) {
 
 		succeed(c, c.Leader().Command("node.label", handlers.LabelRequest{Node: "n4", Zone: honeyant.LaptopZone}, nil))
 		sim.Sleep(2 * time.Minute)
-		if r := upgrade(api.UpgradeRequest{}); r.Level <= uint32(wire.Eighth) || !strings.Contains(r.Text(), "laptops that are off: n4") {
-			t.Errorf("%+v: %s", r, r.Text())
+		if r := upgrade(api.UpgradeRequest{}); r.Level <= uint32(wire.Eighth) || !strings.Contains(r.Text(false), "laptops that are off: n4") {
+			t.Errorf("%+v: %s", r, r.Text(false))
 		}
 		if s := status(c); s.Health != "ok" || s.CanLose != 1 || len(s.Findings) > 0 {
 			t.Errorf("may lose %d: %q", s.CanLose, s.Summary)

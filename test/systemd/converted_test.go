@@ -42,11 +42,13 @@ func TestStoredApplicationsAreConverted(t *testing.T) {
 			s.enter(asReleased)
 			deployStack(s)
 
-			list := s.shell("honeyant upgrade --yes " + s.hosts[0])
-			list, _, _ = strings.Cut(list, "runs the new version")
+			list, done, _ := strings.Cut(s.shell("honeyant upgrade --yes "+s.hosts[0]), "runs the new version")
 			wantWords(t, list, "/srv/colony/files, a drive", "new user of blog.test", "/srv/colony/notes closes", ".snapshots closes")
-			s.enter("runuser -u nobody cat /srv/colony/files/file")
-			wantWords(t, s.shell("honeyant upgrade --finish "+s.hosts[0]), "blog.test runs as colony-", "needy.test keeps --user www-data", "/srv/colony/media stays open")
+			if r.Level >= 8 { // an older colony has finished at once
+				s.enter("runuser -u nobody cat /srv/colony/files/file")
+				done = s.shell("honeyant upgrade --finish " + s.hosts[0])
+			}
+			wantWords(t, done, "blog.test runs as colony-", "needy.test keeps --user www-data", "/srv/colony/media stays open")
 			checkConverted(s)
 			if r.Level < 8 {
 				checkProjectLeftItsDirectory(s)

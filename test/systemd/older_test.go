@@ -52,6 +52,8 @@ func TestFleetOfAnOlderRelease(t *testing.T) {
 	if now := one.holder(); now == holder || now == "" {
 		t.Errorf("the holder was %q and is %q", holder, now)
 	}
-	f.must(program, "upgrade", "--finish", f.hosts[0])
+	if out := one.do("honeyant", "upgrade"); !strings.Contains(out, "The colony uses") || strings.Contains(out, "held back") {
+		t.Errorf("the upgrade has not finished: %s", out)
+	}
 	one.do("honeyant", "fsck")
 }
