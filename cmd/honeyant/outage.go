@@ -1,8 +1,7 @@
 //go:build linux && !desk
 
-// Without a quorum, a daemon can only pass on how its call to the leader has failed.
-//
-// Invariant: the explanation keeps the error's text and its exit code.
+// This file explains a call that has failed because the colony has no quorum. The explanation keeps
+// the error's text and its exit code.
 
 package main
 

@@ -1,6 +1,5 @@
-// The leader makes the changes of sites and services: see hosting/controller.
-//
-// Invariant: its manager calls only this node, so it ends with the leadership.
+// This file runs hosting/controller on the leader. The controller calls only this node, so it ends
+// with the leadership.
 
 package handlers
 

@@ -1,8 +1,6 @@
-// The scheduler of fail-over lives in the leader's memory, and hears only from runners. The manager
-// stores its records, tells it which machines cannot be reached, and clears up after a removal.
-//
-// Invariant: no report waits for a commit, and the keeper has no timer of its own. Reports wake it,
-// and so does each look at the colony's health.
+// This file stores the records of the fail-over scheduler, tells it which machines are unreachable,
+// and cleans up after a removed service. No report waits for a commit. It has no timer: reports and
+// health checks wake it.
 
 package handlers
 

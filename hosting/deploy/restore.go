@@ -1,7 +1,6 @@
-// `app rollback --data` is a procedure: the colony finishes it if the command dies.
-//
-// Invariant: data are restored only while nothing of the application runs, and only after a
-// snapshot of the present ones. It starts again on all of the old data, or on all of the present.
+// This file restores data for `app rollback --data`, as a procedure that the colony finishes if the
+// command dies. That happens only while the application is stopped, and after a snapshot of the
+// present data. It restarts on all of the old data, or on all of the present ones.
 
 package deploy
 

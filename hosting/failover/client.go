@@ -1,6 +1,5 @@
-// A runner is a process of its own, and reaches the scheduler only through its machine's daemon.
-//
-// Invariant: a call names the directory from the volume's root, so it needs no mount.
+// This file is a runner's client of the fail-over scheduler, through its machine's daemon. Calls
+// name the directory by its path in the colony, so they need no mount.
 
 package failover
 

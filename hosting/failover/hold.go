@@ -1,7 +1,5 @@
-// Standbys that report four times a second would keep an idle colony awake. So the scheduler holds
-// its answers to them.
-//
-// Invariant: a change of the owner ends each hold at once.
+// This file long-polls the reports of stand-bys, so that an idle colony stays quiet. A change of
+// owner answers them all at once.
 
 package failover
 

@@ -1,7 +1,5 @@
-// A command that is killed, exits or hangs is started again, and nobody would learn of that. So
-// the runner tells the scheduler of each bad end, and the scheduler keeps the latest of each kind.
-//
-// Invariant: a kill is told again until a scheduler has heard of it.
+// This file reports a command's kills, exits and hangs to the leader, which keeps the latest of
+// each kind. A kill is reported until a leader has received it.
 
 package failover
 

@@ -1,6 +1,5 @@
-// A Runner stands by, takes the directory when the scheduler says so, and runs the command.
-//
-// Invariant: the command runs only for as long as an answered report permits.
+// This file defines a Runner, which stands by, takes the directory when the leader says so, and
+// runs the command. The command runs only as long as the leader's last answer permits.
 
 package failover
 

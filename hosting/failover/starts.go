@@ -1,8 +1,5 @@
-// A machine that has a service's program may still be unable to run it. So the scheduler notes how
-// the last start on each machine went, and the leader stores that for its successors.
-//
-// Invariant: all that the scheduler says of a service is about its present definition. A runner
-// that follows another one proves nothing, and spoils nothing.
+// This file records how a service's last start went on each machine, also for later leaders. Only
+// starts under the present definition count, for or against a machine.
 
 package failover
 

@@ -1,8 +1,6 @@
-// A path that differs between releases may hold a release's file, or something that the application
-// has written since.
-//
-// Invariant: only the content decides which it is, never a size or a time alone. A stamp only
-// says that a content which has been read is still there.
+// This file plans an Install: for each changed path, it finds out whether the file is a release's
+// or the application's. The content decides, never a size or a time alone. A stamp only says that a
+// content which has been read is still there.
 
 package release
 

@@ -1,7 +1,5 @@
-// A rename is quick and whole, and a copy is neither. So new files are first copied to a place
-// where the application does not look.
-//
-// Invariant: the notes alone decide where each one is staged.
+// This file copies new files to a staging directory, from which they can be renamed into place. The
+// notes alone decide where each is staged.
 
 package release
 

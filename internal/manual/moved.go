@@ -1,6 +1,5 @@
-// Pages are merged and headings reworded, but scripts and older machines still use the old names.
-//
-// Invariant: a name that the last release shows leads to the page that has its text.
+// This file leads from the former names of pages, which the last release shows, to the pages that
+// have their text.
 
 package manual
 
