@@ -92,9 +92,13 @@ func (s *site3) load(first, limits, routes string) {
 	}
 }
 
+// handshakeDeadline is quic-go's default, except under the race detector.
+var handshakeDeadline = 5 * time.Second
+
 // client is a new one, on a connection of its own.
 func (s *site3) client() *http.Client {
-	tr := &http3.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, QUICConfig: &quic.Config{MaxIdleTimeout: 5 * time.Second}}
+	limits := &quic.Config{MaxIdleTimeout: 5 * time.Second, HandshakeIdleTimeout: handshakeDeadline}
+	tr := &http3.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, QUICConfig: limits}
 	s.t.Cleanup(func() { tr.Close() })
 	return &http.Client{Transport: tr}
 }
@@ -282,13 +286,18 @@ func TestQUICFloodDoesNotFillTheLedger(t *testing.T) {
 	}
 	defer c.Close()
 	initial := append([]byte{0xc0, 0, 0, 0, 1, 8, 0, 0, 0, 0, 5, 6, 7, 8, 0}, make([]byte, 1200)...)
-	for i := range 5000 {
-		initial[6], initial[7] = byte(i), byte(i>>8)
-		if _, err := c.Write(initial); err != nil {
-			t.Fatal(err)
+	// The kernel drops what a slow server does not read, so one burst may not be a flood.
+	until(t, "the flood has reached the ledger", handshakeDeadline, func() bool {
+		initial[8]++
+		for i := range 5000 {
+			initial[6], initial[7] = byte(i), byte(i>>8)
+			if _, err := c.Write(initial); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if n := len(s.quics()); n < 100 || n > 1100 {
+		return len(s.quics()) >= 100
+	})
+	if n := len(s.quics()); n > 1100 {
 		t.Errorf("%d connections are in the ledger", n)
 	}
 	client := s.client()
