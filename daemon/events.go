@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/host/howto"
 	"github.com/honeyant/honeyant/internal/rpc/wire"
+	"github.com/honeyant/honeyant/internal/wait"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/raft"
 )
@@ -76,6 +77,7 @@ func (n events) superseded(incarnation uint32) {
 
 // mapChanged follows the map: removed nodes are cut off, stores follow incarnation and level.
 func (n events) mapChanged(old, now *honeyant.Map) {
+	wait.Wake(n.newMap)
 	n.leaveOlderColony()
 	n.absences.mapChanged(n.identity.Self(), old, now)
 	n.net.Recheck()

@@ -100,7 +100,8 @@ type lifetime struct {
 	jobs  sync.WaitGroup // goroutines of the node itself
 	fault faultBox
 
-	serving atomic.Bool // the colony has reached a level that the node serves
+	serving atomic.Bool   // the colony has reached a level that the node serves
+	newMap  chan struct{} // wakes hireAtLevel
 }
 
 // localDisks are this machine's disks.
@@ -221,6 +222,7 @@ type builder struct {
 func Open(ctx context.Context, path string, o Options) (n *Node, err error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	n = &Node{settings: settings{path: path, parts: o.Parts.withDefaults(), log: o.Log, began: time.Now()}}
+	n.newMap = make(chan struct{}, 1)
 	n.roll, n.fault.failed = syncx.New(1), make(chan struct{})
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
 	n.colony, n.damage, n.absences = newMembership(), newDamage(), newAbsences()

@@ -82,11 +82,14 @@ func (n *Node) prepareEpoch(ctx context.Context) error {
 	return n.trust.skipNumbers(ctx)
 }
 
-// hireAtLevel is hire once this node's own map has the level, by which its jobs encode.
+// hireAtLevel is hire once this node's own map has the level, by which its jobs encode. A node
+// without a map need not wait: its first one comes after prepareEpoch.
 func (n *Node) hireAtLevel(ctx context.Context) (staff, error) {
-	for n.level() < wire.Oldest {
-		if err := wait.For(ctx, levelPoll); err != nil {
-			return staff{}, err
+	for n.agent.Map() != nil && n.level() < wire.Oldest {
+		select {
+		case <-n.newMap:
+		case <-ctx.Done():
+			return staff{}, ctx.Err()
 		}
 	}
 	return n.hire(ctx)
