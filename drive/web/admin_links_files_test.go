@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,17 +22,18 @@ func TestTheDashboardLooksAtManyLinksInTurn(t *testing.T) {
 		}
 		files := linkFiles{looking: semaphore.NewWeighted(1)}
 		// ask returns how many files it has opened, on a mount that takes 10 ms for each.
-		ask := func(state links.State) (opened int) {
+		ask := func(state links.State) int {
+			var opened atomic.Int64
 			files.refresh(t.Context(), all, func(ctx context.Context, some []links.Link) []links.State {
 				if ctx.Err() != nil {
 					return nil
 				}
 				time.Sleep(time.Duration(len(some)) * 10 * time.Millisecond)
-				opened += len(some)
+				opened.Add(int64(len(some)))
 				return slices.Repeat([]links.State{state}, len(some))
 			})
 			time.Sleep(30 * time.Second)
-			return opened
+			return int(opened.Load())
 		}
 		allAre := func(state links.State) {
 			t.Helper()
