@@ -175,6 +175,7 @@ func TestDefragRestsBesideSharedFragments(t *testing.T) {
 		var changes atomic.Uint64
 		var scans atomic.Int64
 		r.o.Changes, r.o.Meta = changes.Load, slowChunks{r.o.Meta, &scans}
+		r.o.Applied = func() uint64 { return uint64(len(r.log.Log())) } // measuring marks the window again
 		r.start()
 		<-time.After(5 * time.Minute)
 		before := scans.Load()
