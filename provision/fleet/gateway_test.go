@@ -88,6 +88,7 @@ func TestGateway(t *testing.T) {
 	if _, err = Upgrade(t.Context(), alone, Change{Finish: true}); err != nil {
 		t.Errorf("the installed gateway has this version, but holds the finish back: %v", err)
 	}
+	os.Remove(m.at(finished)) // the steps below go back
 	m.write("gateway version", "0.0.1")
 	if _, err = Upgrade(t.Context(), alone, Change{Finish: true}); err == nil || !strings.Contains(err.Error(), "The finish waits until") {
 		t.Errorf("the finish with an old gateway: %v", err)
