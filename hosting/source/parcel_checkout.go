@@ -18,7 +18,7 @@ import (
 )
 
 // ErrOldReceiver means that the member runs a release before 0.8.0.
-var ErrOldReceiver = errors.New("the colony's honeyant is too old, and its deploys can delete a database or uploads; name all its machines: honeyant upgrade USER@HOST...")
+var ErrOldReceiver = errors.New("the colony's honeyant is too old, and its deploys can delete a database or uploads; run `honeyant upgrade USER@HOST...` with all its machines")
 
 // Checkout is what the sender has seen in the directory, beside the manifest.
 type Checkout struct {

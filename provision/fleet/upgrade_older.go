@@ -282,7 +282,7 @@ func checkLevel(ctx context.Context, first *host, hosts []*host) error {
 	err := first.ask(ctx, &now, call{words: []string{"present", "upgrade", "--json"}})
 	exit := new(exitError)
 	if err == nil && wire.Level(now.Level) < wire.Oldest || errors.As(err, &exit) && exit.code == refused && !first.isClient() {
-		return errors.New("nothing was changed: the colony has formats from before 0.8.0, which this version does not serve. Upgrade it first: honeyant upgrade USER@HOST...")
+		return errors.New("nothing was changed: the colony has formats from before 0.8.0, which this version does not serve. Upgrade it first: run `honeyant upgrade USER@HOST...` with all its machines")
 	}
 	return nil // joining reports any other trouble
 }
