@@ -87,7 +87,14 @@ func (b *backlog) judged(k *kind, n *need) {
 
 // offer queues a chunk if it needs work, is not known yet, and there is room.
 func (b *backlog) offer(id honeyant.ChunkID, k *kind) bool {
-	if !k.need.work || len(b.queues[k.need.rank]) >= queueMost || b.tasks[id] != nil || k.rest.lasts() {
+	if !k.need.work || b.tasks[id] != nil || k.rest.lasts() {
+		return false
+	}
+	if len(b.queues[k.need.rank]) >= queueMost {
+		// The next search begins at the first chunk without room, and so skips the queued ones.
+		if s := &b.searches[k.need.rank]; s.after.IsZero() {
+			s.after = justBefore(id)
+		}
 		return false
 	}
 	t := &task{id: id, kind: k}
