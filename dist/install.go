@@ -7,8 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // mark is in each file that Refresh may replace.
@@ -22,7 +23,7 @@ var unmarked = map[string]bool{
 	"9c3b17d95f21a86ddf837eb08925edf321418a57f4561c84f70625e5dc2f156e": true, // 0854be5 honeyant.openrc
 }
 
-var programLine = regexp.MustCompile(`(?m)^(?:ExecStart|command)=(/\S+)`)
+var programLine = lazyregexp.New(`(?m)^(?:ExecStart|command)=(/\S+)`)
 
 // Manager names what starts services on this machine, or returns "".
 func Manager() string {

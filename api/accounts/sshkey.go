@@ -6,11 +6,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
@@ -27,7 +27,7 @@ const (
 	blockHeader = `.*:(?:.*\\\n)*.*\n`
 )
 
-var keyBlock = regexp.MustCompile(blockBegin + `\s*(?:` + blockHeader + `)*([\w+/=\s]+)` + blockEnd)
+var keyBlock = lazyregexp.New(blockBegin + `\s*(?:` + blockHeader + `)*([\w+/=\s]+)` + blockEnd)
 
 // SSHKey reads a file that has one public key.
 func SSHKey(file []byte) (Key, error) {

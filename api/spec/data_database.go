@@ -5,8 +5,9 @@ package spec
 
 import (
 	"bytes"
-	"regexp"
 	"unicode/utf8"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // signatures are in the first bytes of a database or of its log. An encrypted SQLite has only those
@@ -28,7 +29,7 @@ const SignatureBytes = 20
 
 // markers are files by which a server knows its directory: those of PostgreSQL, MySQL and MariaDB,
 // MongoDB, LMDB, Redis, and LevelDB with its heirs.
-var markers = regexp.MustCompile(`^(PG_VERSION|ibdata1|WiredTiger\.turtle|lock\.mdb|appendonly\.aof\.manifest|MANIFEST-\d{6})$`)
+var markers = lazyregexp.New(`^(PG_VERSION|ibdata1|WiredTiger\.turtle|lock\.mdb|appendonly\.aof\.manifest|MANIFEST-\d{6})$`)
 
 // IsDatabaseMarker reports whether a file's name shows that its directory is a database.
 func IsDatabaseMarker(name string) bool { return markers.MatchString(name) }

@@ -8,22 +8,23 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 var (
-	cloudflareToken = regexp.MustCompile(`^[\w-]{20,}$`)
-	domainName      = regexp.MustCompile(`^[\w-]{1,63}(\.[\w-]{1,63})*\.?$`)
+	cloudflareToken = lazyregexp.New(`^[\w-]{20,}$`)
+	domainName      = lazyregexp.New(`^[\w-]{1,63}(\.[\w-]{1,63})*\.?$`)
 
 	// bindKey begins a key file of BIND.
-	bindKey       = regexp.MustCompile(`(?m)^\s*key\s+"?([^\s"{]+)"?\s*\{`)
-	bindAlgorithm = regexp.MustCompile(`\balgorithm\s+"?([\w.-]+)`)
-	bindSecret    = regexp.MustCompile(`\bsecret\s+"([^"]*)"`)
+	bindKey       = lazyregexp.New(`(?m)^\s*key\s+"?([^\s"{]+)"?\s*\{`)
+	bindAlgorithm = lazyregexp.New(`\balgorithm\s+"?([\w.-]+)`)
+	bindSecret    = lazyregexp.New(`\bsecret\s+"([^"]*)"`)
 	// lineKey is the form of nsupdate. Knot's keymgr prints it as a comment.
-	lineKey = regexp.MustCompile(`(?m)^(?:# )?([\w.-]+):([\w.-]+):(\S+)\s*$`)
+	lineKey = lazyregexp.New(`(?m)^(?:# )?([\w.-]+):([\w.-]+):(\S+)\s*$`)
 
 	tsigAlgorithms = []string{"hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"}
 )

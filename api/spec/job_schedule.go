@@ -6,19 +6,20 @@ package spec
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/netresearch/go-cron"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // searchYears outlasts the longest wait for a date on a certain day of the week.
 const searchYears = 50
 
 // stepped matches a range with a step.
-var stepped = regexp.MustCompile(`^(?:\*|(\d+)-(\d+))/(\d+)$`)
+var stepped = lazyregexp.New(`^(?:\*|(\d+)-(\d+))/(\d+)$`)
 
 // fieldBounds has the first and last value of each field. Sunday is 0 and 7.
 var fieldBounds = [5][2]int{{0, 59}, {0, 23}, {1, 31}, {1, 12}, {0, 7}}

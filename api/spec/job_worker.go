@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -35,7 +35,7 @@ const (
 )
 
 // plainLine matches a command line to which a shell would do nothing but split it.
-var plainLine = regexp.MustCompile(`^[\w./-]+( +[\w./:,=@%+-]+)*$`)
+var plainLine = lazyregexp.New(`^[\w./-]+( +[\w./:,=@%+-]+)*$`)
 
 // LineCommand returns the command that runs a line. A plain one gets no shell, since sh drops
 // variables with a dot in their name.

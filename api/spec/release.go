@@ -5,15 +5,16 @@ package spec
 
 import (
 	"errors"
-	"regexp"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // AppsDir has a directory for each application.
 const AppsDir = "/apps"
 
 var (
-	appName  = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`)
-	filesSum = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	appName  = lazyregexp.New(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`)
+	filesSum = lazyregexp.New(`^[0-9a-f]{64}$`)
 )
 
 // Release is what a site or service of an application runs. Others have the zero value.

@@ -12,12 +12,12 @@ import (
 	"maps"
 	"net"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const (
@@ -30,7 +30,7 @@ const (
 )
 
 // denial matches the lines of --caddy that can keep a visitor from a page.
-var denial = regexp.MustCompile(`\b(abort|error|basic_?auth|forward_auth|respond\b.*\b4\d\d|status +4\d\d)\b`)
+var denial = lazyregexp.New(`\b(abort|error|basic_?auth|forward_auth|respond\b.*\b4\d\d|status +4\d\d)\b`)
 
 // CleanCallers returns the values of --allow-from as they are stored: the names of applications,
 // and directories from the volume's root. An empty value stands for none.

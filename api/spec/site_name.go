@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // SFTP is the name of the SFTP server among the sites.
@@ -28,10 +28,10 @@ const (
 	sftpPort            = 2022
 )
 
-var siteName = regexp.MustCompile(`^(https?://)?((?:\*\.)?[\pL\d_][\pL\d_-]*(?:\.[\pL\d_][\pL\d_-]*)*|\[[\da-f:.]+\])?\.?(?::(\d+))?/?$`)
+var siteName = lazyregexp.New(`^(https?://)?((?:\*\.)?[\pL\d_][\pL\d_-]*(?:\.[\pL\d_][\pL\d_-]*)*|\[[\da-f:.]+\])?\.?(?::(\d+))?/?$`)
 
 var (
-	aroundHost = regexp.MustCompile(`^(https?://)?([^:/]+)(.*)$`)
+	aroundHost = lazyregexp.New(`^(https?://)?([^:/]+)(.*)$`)
 	// asBrowsers maps a host as browsers do. It leaves the ASCII characters to siteName.
 	asBrowsers = idna.New(idna.MapForLookup(), idna.StrictDomainName(false), idna.CheckHyphens(false))
 )

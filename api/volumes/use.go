@@ -2,8 +2,8 @@ package volumes
 
 import (
 	"context"
-	"regexp"
-	"sync"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // Need is what a machine's use of a volume demands. A higher one includes the lower.
@@ -54,8 +54,6 @@ func (c *Client) Leave(ctx context.Context, name string) (left Use, err error) {
 }
 
 // IsClaim reports whether a volume belongs to Kubernetes, which names it after the claim's UID.
-func IsClaim(name string) bool { return claimName().MatchString(name) }
+func IsClaim(name string) bool { return claimName.MatchString(name) }
 
-var claimName = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^pvc-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-})
+var claimName = lazyregexp.New(`^pvc-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)

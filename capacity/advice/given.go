@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse/sheet"
 )
 
@@ -24,8 +24,8 @@ var machineColumns = sheet.Columns{
 }
 
 var (
-	totals   = regexp.MustCompile(`(?i)^[^\pL\pN]*((grand|sub|monthly)[ -]?)?(totals?|totale|totaal|sum|summe|gesamt|gesamtsumme|insgesamt|zwischensumme|somme|suma|average|итого|всего|[合小総总]?[計计]|平均)($|[^\pL\pN._-])`)
-	hostName = regexp.MustCompile(`^\w([\w.@:-]*\w)?$`)
+	totals   = lazyregexp.New(`(?i)^[^\pL\pN]*((grand|sub|monthly)[ -]?)?(totals?|totale|totaal|sum|summe|gesamt|gesamtsumme|insgesamt|zwischensumme|somme|suma|average|итого|всего|[合小総总]?[計计]|平均)($|[^\pL\pN._-])`)
+	hostName = lazyregexp.New(`^\w([\w.@:-]*\w)?$`)
 )
 
 // ReadMachines reads machines with figures that a person knows: a header and rows. Only name must

@@ -65,7 +65,7 @@ func TestAnEarlierCalmRunGivesTheVerdict(t *testing.T) {
 
 func TestColoursAreTheDashboards(t *testing.T) {
 	text, found := page(t, build(t, nil)), 0
-	for line := range strings.Lines(webui.Page) {
+	for line := range strings.Lines(webui.Page()) {
 		if colours, _, ok := strings.Cut(strings.TrimSpace(line), " --track:"); ok {
 			if found++; !strings.Contains(text, colours) {
 				t.Errorf("the report lacks %s", colours)

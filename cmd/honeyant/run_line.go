@@ -8,14 +8,14 @@ package main
 import (
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
-var assignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
+var assignment = lazyregexp.New(`^[A-Za-z_]\w*=`)
 
 // checkNoShellLine refuses a command that only a shell could run. It starts in dir.
 func checkNoShellLine(dir string, words []string) error {

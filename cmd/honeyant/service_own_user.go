@@ -12,7 +12,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -77,7 +77,7 @@ func (a *serviceAddition) needsOwnUser(exists bool, defined []spec.Service) bool
 }
 
 // inHome finds the part of a path below a user's home.
-var inHome = regexp.MustCompile(`^(?:/root|/home/[^/]+)/(.+)`)
+var inHome = lazyregexp.New(`^(?:/root|/home/[^/]+)/(.+)`)
 
 // checkFormerData keeps a program from starting empty: an own user has another $HOME, and cannot
 // change what the former user has left on a local disk.

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/cluster"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -22,7 +22,7 @@ import (
 	"github.com/honeyant/honeyant/storage/objects"
 )
 
-var validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`) // a counted repeat would take 1 MB
+var validName = lazyregexp.New(`^[\pL\pN][\pL\pM\pN._-]*$`) // a counted repeat would take 1 MB
 
 const (
 	formerTimeout = 5 * time.Second

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/meta/acl"
 )
 
@@ -89,7 +89,7 @@ func (uc *userCommands) userQuotas(ctx context.Context, req api.PathRequest) (sh
 }
 
 // namesPath matches a sentence with an absolute path or a URL in it.
-var namesPath = regexp.MustCompile(`(^|[^\pL\pN])/`)
+var namesPath = lazyregexp.New(`(^|[^\pL\pN])/`)
 
 // userStatus is status without the paths of other people's files, and without the addresses of
 // buckets and clients.

@@ -50,7 +50,7 @@ func dashboardPage(acts, terminal bool) func() http.Handler {
 			style, script = joinAdminFiles("admin/*.css"), joinAdminFiles("admin/*.js")
 		}
 		return webui.Handler(strings.NewReplacer("<main>", `<main><nav id="gateway">`+links+"</nav>",
-			"</style>", style+"</style>", "</script>", script+"</script>").Replace(webui.Page))
+			"</style>", style+"</style>", "</script>", script+"</script>").Replace(webui.Page()))
 	})
 }
 

@@ -6,12 +6,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/meta/record"
 	"github.com/honeyant/honeyant/storage/bucket"
 )
@@ -34,7 +34,7 @@ func aliasOf(part string) string {
 	return fmt.Sprintf("%s~s3-%x", strings.ToValidUTF8(start, ""), sum[:8])
 }
 
-var aliasPattern = regexp.MustCompile(`~s3-[0-9a-f]{16}$`)
+var aliasPattern = lazyregexp.New(`~s3-[0-9a-f]{16}$`)
 
 func (v *view) lookup(ctx context.Context, dir inode, name string) (in inode, err error) {
 	switch {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/feature"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/limit"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/meta/setting"
@@ -88,7 +88,7 @@ func ParseSchedule(path string, words []string) (Schedule, error) {
 }
 
 // plainAge matches an age that is stored as it was typed. Others are converted to these units.
-var plainAge = regexp.MustCompile(`^(\PL+([smhdw]|(second|minute|hour|day|week)s?|sec|min))+$`)
+var plainAge = lazyregexp.New(`^(\PL+([smhdw]|(second|minute|hour|day|week)s?|sec|min))+$`)
 
 // parseKeep parses Schedule.Keep as a count or an age.
 func parseKeep(text string) (count int, age time.Duration, err error) {

@@ -7,10 +7,10 @@ package trash
 import (
 	"context"
 	"path"
-	"regexp"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/kv"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/worker"
 	"github.com/honeyant/honeyant/meta/record"
 )
@@ -22,15 +22,15 @@ const spentAfter = time.Minute
 const lookBack = 100
 
 // sessionPaths matches each session that the gateway has PHP keep.
-var sessionPaths = regexp.MustCompile(`/\.honeyant/(php-sessions|sessions/[^/]+)/sess_`)
+var sessionPaths = lazyregexp.New(`/\.honeyant/(php-sessions|sessions/[^/]+)/sess_`)
 
 // logNames has, by the name of their directory, patterns for a log's number and series.
-var logNames = map[string]*regexp.Regexp{
-	"appendonlydir": regexp.MustCompile(`^appendonly\.aof\.(\d+)\.(base|incr)\.(?:aof|rdb)$`),
-	"pg_wal":        regexp.MustCompile(`^([0-9A-F]{24})()$`),
+var logNames = map[string]*lazyregexp.Regexp{
+	"appendonlydir": lazyregexp.New(`^appendonly\.aof\.(\d+)\.(base|incr)\.(?:aof|rdb)$`),
+	"pg_wal":        lazyregexp.New(`^([0-9A-F]{24})()$`),
 }
 
-func logPattern(at string) *regexp.Regexp { return logNames[path.Base(path.Dir(at))] }
+func logPattern(at string) *lazyregexp.Regexp { return logNames[path.Base(path.Dir(at))] }
 
 // dropSpent purges old logs and sessions.
 func (j *tender) dropSpent(ctx context.Context, p *worker.Pace, s *record.Trash) (more bool, err error) {

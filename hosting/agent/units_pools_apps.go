@@ -11,14 +11,14 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
-var variableName = regexp.MustCompile(`^[\w.-]+$`)
+var variableName = lazyregexp.New(`^[\w.-]+$`)
 
 // StartApp runs the FPM of an application from now on, and returns once that listens.
 func (p *Pools) StartApp(ctx context.Context, id uint32, env map[string]string) error {

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -21,15 +20,16 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
 var (
 	// machineVariable would lead Compose to other programs or another engine.
-	machineVariable = regexp.MustCompile(`^(PATH|HOME|PWD|TMPDIR|LD_.*|PYTHON(PATH|HOME)|DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS.*|API_VERSION))$`)
-	plainName       = regexp.MustCompile(`^[A-Za-z_][\w.-]*$`)
+	machineVariable = lazyregexp.New(`^(PATH|HOME|PWD|TMPDIR|LD_.*|PYTHON(PATH|HOME)|DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|TLS.*|API_VERSION))$`)
+	plainName       = lazyregexp.New(`^[A-Za-z_][\w.-]*$`)
 	// serverImage takes variables such as MYSQL_HOST or PGUSER for its own settings.
-	serverImage = regexp.MustCompile(`(^|[/-])(postgres(ql)?|postgis|pgvector|pgvecto-rs|timescaledb|mysql|mariadb|percona|mongo(db)?|redis|valkey|memcached|rabbitmq|clickhouse|elasticsearch|opensearch)(-server|-ha|-stack)?([:@][^/]*)?$`)
+	serverImage = lazyregexp.New(`(^|[/-])(postgres(ql)?|postgis|pgvector|pgvecto-rs|timescaledb|mysql|mariadb|percona|mongo(db)?|redis|valkey|memcached|rabbitmq|clickhouse|elasticsearch|opensearch)(-server|-ha|-stack)?([:@][^/]*)?$`)
 )
 
 // App is a release of an application.

@@ -10,12 +10,13 @@ import (
 	"crypto/sha256"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // readDeadline bounds `config`.
@@ -137,7 +138,7 @@ func (l *Line) print(ctx context.Context) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-var notInName = regexp.MustCompile(`[^-_a-z0-9]`)
+var notInName = lazyregexp.New(`[^-_a-z0-9]`)
 
 func (l *Line) decode(text []byte) (*Config, error) {
 	c := &Config{Sum: sha256.Sum256(text)}

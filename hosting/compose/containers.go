@@ -12,12 +12,13 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
-var anonymousName = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var anonymousName = lazyregexp.New(`^[0-9a-f]{64}$`)
 
 // Container is one of a Project.
 type Container struct {

@@ -15,20 +15,20 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // settingDirs are where the entry points of images write settings at each start.
 var settingDirs = []string{"/etc", "/usr/local/etc"}
 
 // traces are what a person's shell and its tools leave in a home.
-var traces = regexp.MustCompile(`/\.(\w+_history|lesshst|viminfo|wget-hsts)$`)
+var traces = lazyregexp.New(`/\.(\w+_history|lesshst|viminfo|wget-hsts)$`)
 
 // Layer has the data that a container has written outside its volumes.
 type Layer struct {

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -25,7 +25,7 @@ import (
 // namedKeys is how many definitions the record of a change names.
 const namedKeys = 3
 
-var validID = regexp.MustCompile(`^\w{1,64}$`)
+var validID = lazyregexp.New(`^\w{1,64}$`)
 
 // Options are what a Coordinator needs.
 type Options struct {

@@ -25,13 +25,14 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // searchDeadline bounds the walk of one directory. What it has not found by then does not count.
 const searchDeadline = 30 * time.Second
 
 // bindsWhole matches a bind of a Compose project's own directory.
-var bindsWhole = regexp.MustCompile(`(?m)[\s"'\[](\.|\$\{?PWD\}?)/?:|source:\s*["']?(\.|\$\{?PWD\}?)/?["']?\s*($|[,}#])`)
+var bindsWhole = lazyregexp.New(`(?m)[\s"'\[](\.|\$\{?PWD\}?)/?:|source:\s*["']?(\.|\$\{?PWD\}?)/?["']?\s*($|[,}#])`)
 
 // whyOpen says why a wall cannot close, or why its PHP sites cannot have their own user, or is "".
 func whyOpen(ctx context.Context, c Colony, w *controller.Wall) (string, error) {

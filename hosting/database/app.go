@@ -12,12 +12,12 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -79,9 +79,9 @@ type appEngine interface {
 
 var (
 	// These go into SQL, paths and pg_hba.conf as they are.
-	plainName     = regexp.MustCompile(`^app_[a-z0-9_]{1,32}_[0-9a-f]{8}$`)
-	plainPassword = regexp.MustCompile(`^[A-Za-z0-9]+$`)
-	plainAttempt  = regexp.MustCompile(`^[0-9a-f]{8}$`)
+	plainName     = lazyregexp.New(`^app_[a-z0-9_]{1,32}_[0-9a-f]{8}$`)
+	plainPassword = lazyregexp.New(`^[A-Za-z0-9]+$`)
+	plainAttempt  = lazyregexp.New(`^[0-9a-f]{8}$`)
 
 	errNotInSnapshot = errors.New("the database was made after that snapshot")
 	errNotPrepared   = errors.New("another restore or load of this database has begun meanwhile")

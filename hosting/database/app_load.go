@@ -12,11 +12,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const (
@@ -30,7 +30,7 @@ var (
 	// safeExtensions need an administrator, but give no rights beyond their own database.
 	safeExtensions = []string{"vector", "postgis", "postgis_raster", "postgis_sfcgal"}
 
-	createExtension = regexp.MustCompile(`(?im)^create extension if not exists "?(\w+)`)
+	createExtension = lazyregexp.New(`(?im)^create extension if not exists "?(\w+)`)
 )
 
 // tableSummary is what Survey prints about the application's database, and Seal about the

@@ -10,13 +10,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -78,7 +78,7 @@ alter database "{name}.{attempt}" rename to {name};
 const scratchPort = 1
 
 // extensionComment is an entry of a dump that only the extension's owner could load.
-var extensionComment = regexp.MustCompile(`(?m)^\d+; 0 0 COMMENT - EXTENSION .*$`)
+var extensionComment = lazyregexp.New(`(?m)^\d+; 0 0 COMMENT - EXTENSION .*$`)
 
 type postgresApp struct{ *job }
 

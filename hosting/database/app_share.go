@@ -10,15 +10,16 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // turnDeadline is how long Share waits for a restore or a load of the same database.
 const turnDeadline = 2 * time.Second
 
-var overrulesLimit = regexp.MustCompile(`(?im)^\s*(max[-_]connections|!?include)`)
+var overrulesLimit = lazyregexp.New(`(?im)^\s*(max[-_]connections|!?include)`)
 
 // Usage is what one application has of its server.
 type Usage struct {

@@ -8,31 +8,32 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // maker is a tool for dumps. Its marks are comments, but for phpMyAdmin's last statement.
 type maker struct {
 	name, recipe string
-	begins, ends *regexp.Regexp
+	begins, ends *lazyregexp.Regexp
 }
 
 var (
-	adminerEnds = regexp.MustCompile(`^-- \d{4}-\d\d-\d\d \d\d:\d\d:\d\d`)
+	adminerEnds = lazyregexp.New(`^-- \d{4}-\d\d-\d\d \d\d:\d\d:\d\d`)
 
-	pgDump          = &maker{"pg_dump", "postgres", regexp.MustCompile(`^-- PostgreSQL database dump$`), regexp.MustCompile(`^-- PostgreSQL database dump complete`)}
-	adminerPostgres = &maker{"Adminer", "postgres", regexp.MustCompile(`^-- Adminer \S+ PostgreSQL .*dump$`), adminerEnds}
-	phpMyAdmin      = &maker{"phpMyAdmin", "mariadb", regexp.MustCompile(`^-- phpMyAdmin SQL Dump`), regexp.MustCompile(`^/\*!40101 SET COLLATION_CONNECTION=@OLD_COLLATION_CONNECTION \*/;`)}
+	pgDump          = &maker{"pg_dump", "postgres", lazyregexp.New(`^-- PostgreSQL database dump$`), lazyregexp.New(`^-- PostgreSQL database dump complete`)}
+	adminerPostgres = &maker{"Adminer", "postgres", lazyregexp.New(`^-- Adminer \S+ PostgreSQL .*dump$`), adminerEnds}
+	phpMyAdmin      = &maker{"phpMyAdmin", "mariadb", lazyregexp.New(`^-- phpMyAdmin SQL Dump`), lazyregexp.New(`^/\*!40101 SET COLLATION_CONNECTION=@OLD_COLLATION_CONNECTION \*/;`)}
 
 	makers = []*maker{pgDump, adminerPostgres, phpMyAdmin,
-		{"Adminer", "mariadb", regexp.MustCompile(`^-- Adminer \S+ (MySQL|MariaDB) .*dump$`), adminerEnds},
-		{"mariadb-dump", "mariadb", regexp.MustCompile(`^-- MariaDB dump`), regexp.MustCompile(`^-- Dump completed`)},
-		{"mysqldump", "mariadb", regexp.MustCompile(`^-- MySQL dump`), regexp.MustCompile(`^-- Dump completed`)},
+		{"Adminer", "mariadb", lazyregexp.New(`^-- Adminer \S+ (MySQL|MariaDB) .*dump$`), adminerEnds},
+		{"mariadb-dump", "mariadb", lazyregexp.New(`^-- MariaDB dump`), lazyregexp.New(`^-- Dump completed`)},
+		{"mysqldump", "mariadb", lazyregexp.New(`^-- MySQL dump`), lazyregexp.New(`^-- Dump completed`)},
 	}
 
 	// phpMyAdmin goes on after such a comment, and ends as usual.
-	exportFailed = regexp.MustCompile(`^-- Error reading (data|structure) for table`)
+	exportFailed = lazyregexp.New(`^-- Error reading (data|structure) for table`)
 
 	errCutShort = errors.New("the dump is cut short")
 )

@@ -5,10 +5,11 @@ package database
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const (
@@ -19,19 +20,19 @@ const (
 
 var (
 	// MariaDB runs the code in such a comment, unless its version is one of MySQL 5.7 or later.
-	executableComment = regexp.MustCompile(`^/\*(M?)!(\d*)`)
-	delimiterCommand  = regexp.MustCompile(`(?i)^delimiter[ \t]+(\S+)`)
+	executableComment = lazyregexp.New(`^/\*(M?)!(\d*)`)
+	delimiterCommand  = lazyregexp.New(`(?i)^delimiter[ \t]+(\S+)`)
 
-	setsSQLMode    = regexp.MustCompile(`(?is)^\s*set\s.*\bsql_mode\s*=`)
-	setsReplica    = regexp.MustCompile(`(?is)^\s*set\s.*\b(sql_log_bin|gtid_purged|gtid_slave_pos)\b`)
-	usesDatabase   = regexp.MustCompile(`(?i)^\s*(?:use|drop\s+database(?:\s+if\s+exists)?)\s+(` + mysqlName + `)`)
-	makesDatabase  = regexp.MustCompile(`(?i)^\s*create\s+(?:database|schema)\s+(?:if\s+not\s+exists\s+)?(` + mysqlName + `)`)
-	altersDatabase = regexp.MustCompile("(?i)^\\s*alter\\s+database\\s+(`[^`]*`)")
-	databaseOption = regexp.MustCompile(`(?i)\b(character\s+set|charset|collate)[\s=]+\w+`)
+	setsSQLMode    = lazyregexp.New(`(?is)^\s*set\s.*\bsql_mode\s*=`)
+	setsReplica    = lazyregexp.New(`(?is)^\s*set\s.*\b(sql_log_bin|gtid_purged|gtid_slave_pos)\b`)
+	usesDatabase   = lazyregexp.New(`(?i)^\s*(?:use|drop\s+database(?:\s+if\s+exists)?)\s+(` + mysqlName + `)`)
+	makesDatabase  = lazyregexp.New(`(?i)^\s*create\s+(?:database|schema)\s+(?:if\s+not\s+exists\s+)?(` + mysqlName + `)`)
+	altersDatabase = lazyregexp.New("(?i)^\\s*alter\\s+database\\s+(`[^`]*`)")
+	databaseOption = lazyregexp.New(`(?i)\b(character\s+set|charset|collate)[\s=]+\w+`)
 	// Without this clause, a view, trigger, routine or event belongs to whoever loads it.
-	definer = regexp.MustCompile(`(?i)^\s*(?:create|alter)\s+(?:or\s+replace\s+)?(?:algorithm\s*=\s*\w+\s+)?` +
+	definer = lazyregexp.New(`(?i)^\s*(?:create|alter)\s+(?:or\s+replace\s+)?(?:algorithm\s*=\s*\w+\s+)?` +
 		`(definer\s*=\s*(?:` + mysqlName + `)(?:@(?:` + mysqlName + `)|\(\))?)`)
-	newCollation = regexp.MustCompile(`(?i)\b(?:collate|collation_connection)[\s=]+(utf8mb4_(?:0900|uca1400)_\w+)`)
+	newCollation = lazyregexp.New(`(?i)\b(?:collate|collation_connection)[\s=]+(utf8mb4_(?:0900|uca1400)_\w+)`)
 
 	// These sort most like MySQL's, for which a space at the end counts too.
 	withUCA = map[string]string{

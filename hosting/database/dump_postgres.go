@@ -8,9 +8,10 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const postgresName = `"[^"]*"|[^\s;"]+`
@@ -28,37 +29,37 @@ end loop; end $$;
 `
 
 var (
-	dollarQuote   = regexp.MustCompile(`^\$([A-Za-z_[:^ascii:]][\w[:^ascii:]]*)?\$`)
-	copiesRows    = regexp.MustCompile(`(?is)^\s*copy\s.*\sfrom\s+stdin\b`)
-	setsStrings   = regexp.MustCompile(`(?i)^\s*set\s+standard_conforming_strings\b`)
-	connects      = regexp.MustCompile(`^\\c(?:onnect)?\s+(.*?)[\s;]*$`)
-	clearsAway    = regexp.MustCompile(`(?is)^\s*(drop\s|alter\s.*\sdrop\s|select\s+pg_catalog\.lo_unlink\()`)
-	creates       = regexp.MustCompile(`(?i)^\s*create\s`)
-	replacesView  = regexp.MustCompile(`(?i)^\s*create\s+or\s+replace\s+view\s`)
-	renamesOwner  = regexp.MustCompile(`(?i)\srename\s+(column\s+|attribute\s+|constraint\s+)?owner\s`)
-	changesRights = regexp.MustCompile(`(?is)^\s*(?:grant\s.*?\sto|revoke\s.*\sfrom)\s+(` + postgresName + `)`)
+	dollarQuote   = lazyregexp.New(`^\$([A-Za-z_[:^ascii:]][\w[:^ascii:]]*)?\$`)
+	copiesRows    = lazyregexp.New(`(?is)^\s*copy\s.*\sfrom\s+stdin\b`)
+	setsStrings   = lazyregexp.New(`(?i)^\s*set\s+standard_conforming_strings\b`)
+	connects      = lazyregexp.New(`^\\c(?:onnect)?\s+(.*?)[\s;]*$`)
+	clearsAway    = lazyregexp.New(`(?is)^\s*(drop\s|alter\s.*\sdrop\s|select\s+pg_catalog\.lo_unlink\()`)
+	creates       = lazyregexp.New(`(?i)^\s*create\s`)
+	replacesView  = lazyregexp.New(`(?i)^\s*create\s+or\s+replace\s+view\s`)
+	renamesOwner  = lazyregexp.New(`(?i)\srename\s+(column\s+|attribute\s+|constraint\s+)?owner\s`)
+	changesRights = lazyregexp.New(`(?is)^\s*(?:grant\s.*?\sto|revoke\s.*\sfrom)\s+(` + postgresName + `)`)
 
 	// Adminer writes the views of an extension as if they were the application's.
-	statisticsView = regexp.MustCompile(`^CREATE VIEW "pg_stat_statements(_info)?" `)
+	statisticsView = lazyregexp.New(`^CREATE VIEW "pg_stat_statements(_info)?" `)
 
 	// postgresDropped has no note for what changes nothing in the database.
 	postgresDropped = []struct {
-		pattern *regexp.Regexp
+		pattern *lazyregexp.Regexp
 		note    string
 	}{
-		{regexp.MustCompile(`(?i)^\s*(create\s+schema\s+public\s*;|(create|drop)\s+database\s)`), ""},
-		{regexp.MustCompile(`(?i)^\s*set\s+default_tablespace\s*=\s*''`), ""},
-		{regexp.MustCompile(`(?i)^\s*comment\s+on\s+schema\s+public\s+is\s`), ""},
-		{regexp.MustCompile(`(?i)^\s*set\s+transaction_timeout\b`), "Dropped SET transaction_timeout, which only PostgreSQL 17 and later know."},
-		{regexp.MustCompile(`(?i)^\s*set\s+default_tablespace\b`), "Dropped the tablespaces."},
-		{regexp.MustCompile(`(?is)^\s*(alter\s[^,(]*(\(.*\))?\sowner\s+to\s+(` + postgresName + `)\s*;|set\s+session\s+authorization\s)`),
+		{lazyregexp.New(`(?i)^\s*(create\s+schema\s+public\s*;|(create|drop)\s+database\s)`), ""},
+		{lazyregexp.New(`(?i)^\s*set\s+default_tablespace\s*=\s*''`), ""},
+		{lazyregexp.New(`(?i)^\s*comment\s+on\s+schema\s+public\s+is\s`), ""},
+		{lazyregexp.New(`(?i)^\s*set\s+transaction_timeout\b`), "Dropped SET transaction_timeout, which only PostgreSQL 17 and later know."},
+		{lazyregexp.New(`(?i)^\s*set\s+default_tablespace\b`), "Dropped the tablespaces."},
+		{lazyregexp.New(`(?is)^\s*(alter\s[^,(]*(\(.*\))?\sowner\s+to\s+(` + postgresName + `)\s*;|set\s+session\s+authorization\s)`),
 			"Dropped the former owners. Everything belongs to the application."},
-		{regexp.MustCompile(`(?i)^\s*alter\s+default\s+privileges\s+for\s`), "Dropped the default privileges of the former owners."},
-		{regexp.MustCompile(`(?is)^\s*(alter\s+database|alter\s+role\s.*\sin\s+database|(comment|grant|revoke)\s+([a-z,\s]*\s)?on\s+database)\s`),
+		{lazyregexp.New(`(?i)^\s*alter\s+default\s+privileges\s+for\s`), "Dropped the default privileges of the former owners."},
+		{lazyregexp.New(`(?is)^\s*(alter\s+database|alter\s+role\s.*\sin\s+database|(comment|grant|revoke)\s+([a-z,\s]*\s)?on\s+database)\s`),
 			"Dropped the settings and rights of the former database. Those of the application's stay."},
-		{regexp.MustCompile(`(?i)^\s*(create\s+extension(\s+if\s+not\s+exists)?|comment\s+on\s+extension)\s+pg_stat_statements\b`),
+		{lazyregexp.New(`(?i)^\s*(create\s+extension(\s+if\s+not\s+exists)?|comment\s+on\s+extension)\s+pg_stat_statements\b`),
 			"Dropped the extension pg_stat_statements, which only the administrator can make."},
-		{regexp.MustCompile(`(?i)^\s*select\s+\*\s+from\s+pg_catalog\.pg_restore_(relation|attribute)_stats\(`), "Dropped the planner's statistics."},
+		{lazyregexp.New(`(?i)^\s*select\s+\*\s+from\s+pg_catalog\.pg_restore_(relation|attribute)_stats\(`), "Dropped the planner's statistics."},
 	}
 )
 

@@ -8,14 +8,15 @@ import (
 	"bufio"
 	"bytes"
 	"io"
-	"regexp"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // flushBytes is how much of a statement with rows is held in memory.
 const flushBytes = 1 << 16
 
 // hasRows matches the statements that are passed on unseen.
-var hasRows = regexp.MustCompile(`(?i)^\s*(insert|replace)\s`)
+var hasRows = lazyregexp.New(`(?i)^\s*(insert|replace)\s`)
 
 // statement is one of a dump.
 type statement struct {
@@ -34,7 +35,7 @@ func (s *statement) replace(from, to int, with string) {
 func (s *statement) drop() { s.replace(0, len(s.text), "") }
 
 // group returns the text where a pattern's first group matches the code, without quotes.
-func (s *statement) group(pattern *regexp.Regexp) (_ string, found bool) {
+func (s *statement) group(pattern *lazyregexp.Regexp) (_ string, found bool) {
 	at := pattern.FindSubmatchIndex(s.code)
 	if at == nil {
 		return "", false

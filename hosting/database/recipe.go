@@ -11,11 +11,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/internal/host/packages"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // answerDeadline bounds Answers.
@@ -39,7 +39,7 @@ type Recipe struct {
 	profiles  []string // the names that AppArmor's profile for the server may have
 	proof     []string // files, one of which shows that the directory has a database
 	portable  bool     // its files do not depend on the processor
-	version   *regexp.Regexp
+	version   *lazyregexp.Regexp
 	engine
 }
 

@@ -5,14 +5,15 @@ package database
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 var (
-	firstComplaint = regexp.MustCompile(`(?i).*(error|fatal|denied|could not|cannot|can't|no space)`)
-	logStamp       = regexp.MustCompile(`(?m)^(\d{4}-\d\d-\d\d +[\d:.]+ (\w+ \[\d+\]|\d+)|\d+:\w \d+ \w+ \d+ [\d:.]+ .) `)
-	logSecret      = regexp.MustCompile(`(?i)(\w*(?:pass|masterauth|secret|conninfo)\w*|>>> 'user \S+)(?:[ =]+|": ).*`)
+	firstComplaint = lazyregexp.New(`(?i).*(error|fatal|denied|could not|cannot|can't|no space)`)
+	logStamp       = lazyregexp.New(`(?m)^(\d{4}-\d\d-\d\d +[\d:.]+ (\w+ \[\d+\]|\d+)|\d+:\w \d+ \w+ \d+ [\d:.]+ .) `)
+	logSecret      = lazyregexp.New(`(?i)(\w*(?:pass|masterauth|secret|conninfo)\w*|>>> 'user \S+)(?:[ =]+|": ).*`)
 )
 
 // complaint returns a program's words from its first error on, or else how it ended.

@@ -15,13 +15,14 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 var mariaDB = &Recipe{
 	Name: "mariadb", Title: "MariaDB", User: "db-mariadb", UID: 702, Port: 3306, StopSignal: "TERM",
 	Login: "app", Client: "mariadb -h %s -P %s -u app -p app",
 	units: "mariadb", profiles: []string{"mariadbd", "usr.sbin.mariadbd"}, proof: []string{dataDir + "/mysql"},
-	version: regexp.MustCompile(`Ver (\d+\.\d+)`), engine: mariaDBEngine{},
+	version: lazyregexp.New(`Ver (\d+\.\d+)`), engine: mariaDBEngine{},
 }
 
 const mariaDBSettings = "my.cnf"
@@ -99,7 +100,7 @@ func (mariaDBEngine) arguments(s *Server) []string {
 		"--socket=" + s.RunDir + "/socket", "--pid-file=" + s.RunDir + "/pid"}
 }
 
-var mariaDBObjection = regexp.MustCompile(`(?i).*(unknown (variable|option|suffix|collation)|error while setting value|in config file|requires an argument|not a compiled character set|is not valid for character set).*`)
+var mariaDBObjection = lazyregexp.New(`(?i).*(unknown (variable|option|suffix|collation)|error while setting value|in config file|requires an argument|not a compiled character set|is not valid for character set).*`)
 
 // objection asks for the help, before which the server reads all settings. It also opens some logs.
 func (mariaDBEngine) objection(s *Server, scratch string, run runTool) string {

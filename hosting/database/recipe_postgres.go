@@ -17,10 +17,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const postgresVersionFile = "PG_VERSION"
@@ -30,7 +31,7 @@ var postgreSQL = &Recipe{
 	Name: "postgres", Title: "PostgreSQL", User: "db-postgres", UID: 701, Port: 5432, StopSignal: "INT",
 	Login: "app", Client: "psql -h %s -p %s -U app",
 	units: "postgresql postgresql@.service", versioned: "postgresql-", proof: []string{dataDir + "/" + postgresVersionFile, postgresVersionFile},
-	version: regexp.MustCompile(`\(PostgreSQL\) (\d+)`), engine: postgresEngine{},
+	version: lazyregexp.New(`\(PostgreSQL\) (\d+)`), engine: postgresEngine{},
 }
 
 const (
@@ -65,7 +66,7 @@ func (postgresEngine) verifier(password, salt string) string {
 // postgresHomes are where Debian, Red Hat and Alpine put each version.
 var postgresHomes = []string{"/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin", "/usr/libexec/postgresql[0-9]*"}
 
-var number = regexp.MustCompile(`\d+`)
+var number = lazyregexp.New(`\d+`)
 
 func (postgresEngine) programs(version string) []string {
 	var dirs []string

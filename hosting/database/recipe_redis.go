@@ -10,10 +10,11 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const (
@@ -25,7 +26,7 @@ var redis = &Recipe{
 	Name: "redis", Title: "Redis", User: "db-redis", UID: 703, Port: 6379, StopSignal: "TERM",
 	Client: "redis-cli -h %s -p %s --askpass",
 	units:  "redis-server", proof: []string{redisSettings}, portable: true,
-	version: regexp.MustCompile(`v=(\d+\.\d+)`), engine: redisEngine{},
+	version: lazyregexp.New(`v=(\d+\.\d+)`), engine: redisEngine{},
 }
 
 const redisDefaults = `# Edit this on the machine that runs the server, then: honeyant service handover DIR
@@ -37,7 +38,7 @@ save ""
 maxmemory 128mb
 `
 
-var redisLogin = regexp.MustCompile(`(?im)^[ \t]*(requirepass|user[ \t]+default)[ \t].*\n?`)
+var redisLogin = lazyregexp.New(`(?im)^[ \t]*(requirepass|user[ \t]+default)[ \t].*\n?`)
 
 type redisEngine struct{}
 
@@ -76,7 +77,7 @@ func (redisEngine) beginLog(s *Server) error {
 	return replace(s.path(redisLog), "")
 }
 
-var redisLogging = regexp.MustCompile(`(?im)^[ \t]*(appendonly|include)[ \t]+(\S+)`)
+var redisLogging = lazyregexp.New(`(?im)^[ \t]*(appendonly|include)[ \t]+(\S+)`)
 
 // lacksRedisLog reports whether the settings ask for a log, and the directory has nothing else.
 func lacksRedisLog(root *os.Root) (bool, error) {
@@ -136,7 +137,7 @@ func (redisEngine) arguments(s *Server) []string {
 	return []string{s.path(redisSettings), "--dir", s.Dir, "--bind", "127.0.0.1", "--port", strconv.Itoa(s.Port), "--daemonize", "no"}
 }
 
-var redisObjection = regexp.MustCompile(`(?s)(FATAL CONFIG FILE ERROR|Unresolved Configuration).*`)
+var redisObjection = lazyregexp.New(`(?s)(FATAL CONFIG FILE ERROR|Unresolved Configuration).*`)
 
 // objection gives the server nowhere to listen, so it ends once it has read its settings.
 func (redisEngine) objection(s *Server, scratch string, run runTool) string {

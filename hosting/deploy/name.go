@@ -5,18 +5,18 @@ package deploy
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // outputDirs are named by a build tool, not after their project.
 var outputDirs = []string{"_site", "build", "dist", "out", "public"}
 
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+var notInName = lazyregexp.New(`[^a-z0-9]+`)
 
 func chooseName(r *source.Request, known []spec.App, live map[string]spec.LiveApp) (string, error) {
 	if r.Name != "" {

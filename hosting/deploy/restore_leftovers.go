@@ -9,12 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // leftovers returns those copies. All paths are from the volume's root.
@@ -34,7 +34,7 @@ func leftovers(mount, restored string) (paths []string, _ error) {
 }
 
 // restoreStamp is strict, since a person may give a copy a similar name.
-var restoreStamp = regexp.MustCompile(`^\d{4}-\d\d-\d\d-\d{6}(-\d+)?$`)
+var restoreStamp = lazyregexp.New(`^\d{4}-\d\d-\d\d-\d{6}(-\d+)?$`)
 
 func (r *restoration) warnOfLeftovers() {
 	paths, _ := leftovers(r.Mount, spec.AppDir(r.order.App)) // a warning is no reason to undo the restore

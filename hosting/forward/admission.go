@@ -11,13 +11,13 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -34,7 +34,7 @@ const (
 	mostExplained = 16
 )
 
-var requestLine = regexp.MustCompile(`^[A-Z]{3,10} /`)
+var requestLine = lazyregexp.New(`^[A-Z]{3,10} /`)
 
 // Listing is a route with its callers. Those are nil if everybody may connect.
 type Listing struct {

@@ -7,16 +7,16 @@ package forward
 import (
 	"context"
 	"net"
-	"regexp"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/internal/host/firewall"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // dockerBridge does not match the bridges of a LAN, such as br0 or br-lan.
-var dockerBridge = regexp.MustCompile(`^(docker0|br-[0-9a-f]{12})$`)
+var dockerBridge = lazyregexp.New(`^(docker0|br-[0-9a-f]{12})$`)
 
 // AddContainerRoute makes ContainerHost an address of this machine, until it boots.
 func AddContainerRoute() error { return addLocalRoute(firewall.ContainerHost) }

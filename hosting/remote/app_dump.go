@@ -9,24 +9,24 @@ import (
 	"bytes"
 	"context"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // longestMark is how much of one write a DumpWatch joins with the next.
 const longestMark = 32
 
 var (
-	dumpTitle = regexp.MustCompile(`PGDMP|-- (PostgreSQL database|MariaDB|MySQL) dump`)
+	dumpTitle = lazyregexp.New(`PGDMP|-- (PostgreSQL database|MariaDB|MySQL) dump`)
 
 	// These options of pg_dump say what it dumps, or that it dumps nothing.
-	choosesContents = regexp.MustCompile(`^(-[a-cCOsvwx]*[dtV?]|--(dbname|table|help|version)\b)`)
+	choosesContents = lazyregexp.New(`^(-[a-cCOsvwx]*[dtV?]|--(dbname|table|help|version)\b)`)
 	// The word after these options of pg_dump is their value.
-	awaitsValue = regexp.MustCompile(`^(-[a-cCOsvwx]*[EfFhjnNpTUZ]|--(compress|encoding|exclude-[a-z-]+|file|format|host|jobs|port|schema|username))$`)
+	awaitsValue = lazyregexp.New(`^(-[a-cCOsvwx]*[EfFhjnNpTUZ]|--(compress|encoding|exclude-[a-z-]+|file|format|host|jobs|port|schema|username))$`)
 )
 
 // DumpWatch looks at the output of a tool for dumps.

@@ -15,7 +15,6 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +27,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -40,9 +40,9 @@ const (
 )
 
 var (
-	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	variableName = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	// A shell cannot set such a name, and some drop it from their environment.
-	dottedName = regexp.MustCompile(`^\w[\w.-]*$`)
+	dottedName = lazyregexp.New(`^\w[\w.-]*$`)
 	anyShell   = []string{"/bin/sh", "-c", "command -v bash >/dev/null && exec bash; exec sh"}
 )
 

@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -24,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse"
 )
 
@@ -35,7 +35,7 @@ const (
 )
 
 // colours are dropped, since their codes would show as text.
-var colours = regexp.MustCompile("\x1b\\[[0-9;]*[mK]")
+var colours = lazyregexp.New("\x1b\\[[0-9;]*[mK]")
 
 // matches returns the alternatives that select a Target's entries. An application needs no live
 // release for that: its first one may have failed.

@@ -5,23 +5,23 @@ package remote
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 var (
 	// Compose says that of a container, and the runner of its command.
-	exitLine = regexp.MustCompile(`exited with code (\d+)`)
+	exitLine = lazyregexp.New(`exited with code (\d+)`)
 	// Those of a success, and of the signals with which a service is stopped.
 	harmlessCodes = []string{"0", "130", "137", "143"}
 	// See spec.StartLine.
-	startLine = regexp.MustCompile(`: (starting|migrating to) release \d+$`)
+	startLine = lazyregexp.New(`: (starting|migrating to) release \d+$`)
 	// FPM says these at each start and stop of a pool.
-	poolLine = regexp.MustCompile(`^(\[NOTICE\]|\[[^]]+\] NOTICE:) (fpm is running|ready to handle|systemd monitor|Terminating|Finishing|exiting, bye)`)
+	poolLine = lazyregexp.New(`^(\[NOTICE\]|\[[^]]+\] NOTICE:) (fpm is running|ready to handle|systemd monitor|Terminating|Finishing|exiting, bye)`)
 )
 
 // LastWords returns the lines that end with the last crash, or else the last ones.

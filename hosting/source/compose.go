@@ -10,12 +10,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
@@ -195,7 +195,7 @@ func (p *ComposeProject) Fixes(names []string) []string {
 	return slices.Sorted(maps.Keys(fixed))
 }
 
-var variable = regexp.MustCompile(`\$\{?(\w+)`)
+var variable = lazyregexp.New(`\$\{?(\w+)`)
 
 // Settings returns the variables that choose an image, a port or a volume. They describe the
 // outside of a container: with "${PORT}:3000", its program must still listen at 3000.

@@ -11,11 +11,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/manifest"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
@@ -28,8 +28,8 @@ const (
 
 var (
 	// codeOrMedia are most files of a large tree, and none that Compose reads.
-	codeOrMedia = regexp.MustCompile(`\.([cm]?[jt]sx?|map|php|pyc?|rb|go|java|class|[ch]|s?css|html|md|png|jpe?g|gif|svg|webp|woff2?|[mp]o)$`)
-	mayBeNamed  = regexp.MustCompile(`\.(ya?ml|env)$|(^|/)\.env\.[^/]*$`)
+	codeOrMedia = lazyregexp.New(`\.([cm]?[jt]sx?|map|php|pyc?|rb|go|java|class|[ch]|s?css|html|md|png|jpe?g|gif|svg|webp|woff2?|[mp]o)$`)
+	mayBeNamed  = lazyregexp.New(`\.(ya?ml|env)$|(^|/)\.env\.[^/]*$`)
 )
 
 // Outline makes a tree's directories and links, and has file make those files that Compose may

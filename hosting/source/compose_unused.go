@@ -5,15 +5,16 @@ package source
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // reference finds ${NAME} and $NAME. It also matches $$, which stands for a dollar sign.
-var reference = regexp.MustCompile(`\$\$|\$\{?(\w+)`)
+var reference = lazyregexp.New(`\$\$|\$\{?(\w+)`)
 
 // Unused returns the project's variables that reach no container, and that fill no ${NAME}.
 // files are the project's as they were written, and dotEnv is its .env.

@@ -12,13 +12,13 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // gitDeadline bounds each question to git.
@@ -30,7 +30,7 @@ func IsPlaceholder(name string) bool {
 }
 
 // remoteURL finds the host and the path in an address of ssh or HTTPS.
-var remoteURL = regexp.MustCompile(`^(?:\w+://)?(?:[^/]*@)?([^:/]*)(?::\d+/|[:/])(.*?)(?:\.git)?/?$`)
+var remoteURL = lazyregexp.New(`^(?:\w+://)?(?:[^/]*@)?([^:/]*)(?::\d+/|[:/])(.*?)(?:\.git)?/?$`)
 
 // Git is what a repository says about a directory in it.
 type Git struct {

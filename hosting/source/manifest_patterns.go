@@ -6,13 +6,13 @@ package source
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // Patterns are globs for whole paths, of which the last that matches decides. One that begins with
@@ -24,14 +24,14 @@ var (
 	// noChoices keeps braces from meaning more than they do to git.
 	noChoices = strings.NewReplacer(`\\`, `\\`, `\{`, `\{`, `\}`, `\}`, "{", `\{`, "}", `\}`)
 
-	unpastable = regexp.MustCompile(`\p{Cc}`)
+	unpastable = lazyregexp.New(`\p{Cc}`)
 )
 
 // macIcon is how older ignore files name the Finder's file "Icon\r".
 const macIcon = "Icon\r\r"
 
 // ignoreLine ends at a carriage return too, unless that is part of a name from macOS.
-var ignoreLine = regexp.MustCompile(macIcon + `|(?:\[\r+\]|[^\r\n])+`)
+var ignoreLine = lazyregexp.New(macIcon + `|(?:\[\r+\]|[^\r\n])+`)
 
 func ignoreLines(text string) []string { return ignoreLine.FindAllString(text, -1) }
 

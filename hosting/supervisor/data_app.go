@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -23,10 +22,11 @@ import (
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/firewall"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // localHost is where programs reach the colony's services. In a container, it is the container.
-var localHost = regexp.MustCompile(`\b127\.0\.0\.7\b`)
+var localHost = lazyregexp.New(`\b127\.0\.0\.7\b`)
 
 func forContainers(value string) string {
 	return localHost.ReplaceAllString(value, firewall.ContainerHost)

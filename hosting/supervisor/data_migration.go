@@ -11,7 +11,6 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -19,11 +18,12 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
 // plainWords is a line that needs no shell, which an image may lack.
-var plainWords = regexp.MustCompile(`^[\w./-]+( +[\w./:=@,+-]+)*$`)
+var plainWords = lazyregexp.New(`^[\w./-]+( +[\w./:=@,+-]+)*$`)
 
 // migrate returns when the service is stopped. An earlier end would count as a crash.
 func (l *launch) migrate(ctx context.Context, root *os.Root) error {

@@ -10,18 +10,18 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // packageFile matches the paths of packages, of their lists, of compiled code, and of scripts that
 // name programs. Such a script need not be executable: the command may be `sh start.sh`.
-var packageFile = regexp.MustCompile(strings.Join([]string{
+var packageFile = lazyregexp.New(strings.Join([]string{
 	`(^|/)(node_modules|vendor|site-packages|\.?venv|requirements)/`,
 	`(^|/)(requirements[^/]*\.(txt|in)|Pipfile|pyproject\.toml|setup\.(py|cfg))$`,
 	`(^|/)(package\.json|composer\.json|deno\.jsonc?|Gemfile|go\.(mod|sum)|Cargo\.toml|mix\.exs)$`,

@@ -1,13 +1,13 @@
 package config
 
-import "regexp"
+import "github.com/honeyant/honeyant/internal/lazyregexp"
 
 // maxDepth bounds the nesting of tables and arrays, and the parts of a dotted key. The parser's
 // memory grows with the square of either, and the settings need two levels.
 const maxDepth = 16
 
 // structure matches TOML's four kinds of string, a comment, or one mark outside of those.
-var structure = regexp.MustCompile(`(?s)"""(?:\\.|[^\\])*?"{3,5}|'''.*?'{3,5}|"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#[^\n]*|[][{}.=,\n]`)
+var structure = lazyregexp.New(`(?s)"""(?:\\.|[^\\])*?"{3,5}|'''.*?'{3,5}|"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#[^\n]*|[][{}.=,\n]`)
 
 // tooDeep returns the offset at which a text passes maxDepth.
 func tooDeep(source string) (offset int, found bool) {

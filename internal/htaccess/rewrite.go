@@ -5,10 +5,11 @@ package htaccess
 
 import (
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const requestURI = "%{request_uri}"
@@ -45,10 +46,10 @@ func (d *directive) refusal() int {
 }
 
 // toIndex matches a target that is the index.php beside the rules.
-var toIndex = regexp.MustCompile(`^(\./|/|%\{env:base\}/?)?index\.php($|[/?])`)
+var toIndex = lazyregexp.New(`^(\./|/|%\{env:base\}/?)?index\.php($|[/?])`)
 
 // allPaths matches a pattern that takes each path, and toDirectory a target that puts it into one.
-var allPaths, toDirectory = regexp.MustCompile(`^\^?\(\.[*+]\)\$?$`), regexp.MustCompile(`^/?([\w-]+)/\$1$`)
+var allPaths, toDirectory = lazyregexp.New(`^\^?\(\.[*+]\)\$?$`), lazyregexp.New(`^/?([\w-]+)/\$1$`)
 
 // publicDir returns the directory into which a rule leads all paths, as CakePHP's does, or "".
 func (r rule) publicDir() string {

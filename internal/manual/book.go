@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // book is a tree of Markdown pages that link to each other.
@@ -83,8 +84,8 @@ func ReadBook(program string, files fs.FS, topics string, taken func(name string
 }
 
 var (
-	heading     = regexp.MustCompile(`^(#+) (.*)`)
-	notInAnchor = regexp.MustCompile(`[^\pL\d _-]`)
+	heading     = lazyregexp.New(`^(#+) (.*)`)
+	notInAnchor = lazyregexp.New(`[^\pL\d _-]`)
 )
 
 // anchorOf returns the name that GitHub gives to a heading.

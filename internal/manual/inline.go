@@ -1,8 +1,9 @@
 package manual
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // This file has the Markdown that occurs within a line.
@@ -10,11 +11,11 @@ import (
 const fence = "```"
 
 var (
-	link      = regexp.MustCompile(`\[((?:[^\[\]` + "`" + `]|` + "`[^`]*`" + `)+)\]\(([^)\s]+)\)`)
-	tableRule = regexp.MustCompile(`^\|[-:| ]+\|$`)
+	link      = lazyregexp.New(`\[((?:[^\[\]` + "`" + `]|` + "`[^`]*`" + `)+)\]\(([^)\s]+)\)`)
+	tableRule = lazyregexp.New(`^\|[-:| ]+\|$`)
 
 	// decoration matches code first, so that the stars in it stay.
-	decoration = regexp.MustCompile("`[^`]*`" + `|\\[*_|<]|\*\*|\*[^*\s` + "`" + `][^*` + "`" + `]*\*`)
+	decoration = lazyregexp.New("`[^`]*`" + `|\\[*_|<]|\*\*|\*[^*\s` + "`" + `][^*` + "`" + `]*\*`)
 )
 
 // plain returns a line without the targets of its links and without emphasis. Backticks stay,

@@ -3,10 +3,11 @@ package manual
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // ForTerminal returns the page with a text that reads well at that width. Links become numbers,
@@ -42,7 +43,7 @@ func (r *renderer) add(block string) { r.blocks = append(r.blocks, block) }
 
 const codeIndent = "    "
 
-var listItem = regexp.MustCompile(`^ *(\*|\d+\.) `)
+var listItem = lazyregexp.New(`^ *(\*|\d+\.) `)
 
 // block renders the block that lines begin with, and returns how many lines it has.
 func (r *renderer) block(lines []string) int {
@@ -170,7 +171,7 @@ func (r *renderer) record(header, row []string) {
 }
 
 // unbroken matches a word, or a piece of code with what touches it.
-var unbroken = regexp.MustCompile("(?:`[^`]*`|\\S)+")
+var unbroken = lazyregexp.New("(?:`[^`]*`|\\S)+")
 
 // wrap breaks text between words, but not within code, which people copy.
 // The first line begins with first, and the others with rest.

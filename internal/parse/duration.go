@@ -4,10 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const (
@@ -63,8 +64,8 @@ func Duration(text string) (time.Duration, error) {
 }
 
 var (
-	capitalM  = regexp.MustCompile(`([\d.,]+) ?M(?:\PL|$)`)
-	clockUnit = regexp.MustCompile(`(?i)\d ?[hs]`)
+	capitalM  = lazyregexp.New(`([\d.,]+) ?M(?:\PL|$)`)
+	clockUnit = lazyregexp.New(`(?i)\d ?[hs]`)
 )
 
 // CheckMonths refuses a Duration such as 3M, which is months in systemd and in many forms. Beside

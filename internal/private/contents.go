@@ -7,10 +7,11 @@ import (
 	"bytes"
 	"compress/gzip"
 	"io"
-	"regexp"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const (
@@ -40,12 +41,12 @@ var magics = []string{
 }
 
 var (
-	dumpLine = regexp.MustCompile(`(?m)^(-- (PostgreSQL database (cluster )?dump|MySQL dump|MariaDB dump|phpMyAdmin SQL Dump|Adminer \d)|/\*M?!\d{5,6})`)
-	keyLine  = regexp.MustCompile(`-----BEGIN [A-Z0-9 ]*PRIVATE KEY`)
-	cloudKey = regexp.MustCompile(`"private_key"\s*:\s*"-----BEGIN `)
+	dumpLine = lazyregexp.New(`(?m)^(-- (PostgreSQL database (cluster )?dump|MySQL dump|MariaDB dump|phpMyAdmin SQL Dump|Adminer \d)|/\*M?!\d{5,6})`)
+	keyLine  = lazyregexp.New(`-----BEGIN [A-Z0-9 ]*PRIVATE KEY`)
+	cloudKey = lazyregexp.New(`"private_key"\s*:\s*"-----BEGIN `)
 
-	variable       = regexp.MustCompile(`^(export )?[A-Z][A-Z0-9_]*=`)
-	secretVariable = regexp.MustCompile(`^(export )?[A-Z0-9_]*(PASSWORD|SECRET|TOKEN|_KEY|DATABASE_URL)[A-Z0-9_]*=.`)
+	variable       = lazyregexp.New(`^(export )?[A-Z][A-Z0-9_]*=`)
+	secretVariable = lazyregexp.New(`^(export )?[A-Z0-9_]*(PASSWORD|SECRET|TOKEN|_KEY|DATABASE_URL)[A-Z0-9_]*=.`)
 )
 
 func readHead(f io.ReaderAt, size int) ([]byte, error) {

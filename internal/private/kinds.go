@@ -5,9 +5,10 @@ package private
 import (
 	"io"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // settingsSize bounds the search for a password in a file of settings.
@@ -31,28 +32,28 @@ var (
 	encodings = set(".gz .br .zst")
 
 	// knownNames are asked for by browsers, crawlers and front ends.
-	knownNames = regexp.MustCompile(`^(((.*[-_.])?sitemap.*|feed|rss|atom|browserconfig|opensearch|bingsiteauth)\.xml|` +
+	knownNames = lazyregexp.New(`^(((.*[-_.])?sitemap.*|feed|rss|atom|browserconfig|opensearch|bingsiteauth)\.xml|` +
 		`(manifest|feed|page-data|_payload|__data)\.json|apple-app-site-association|assetmanifest\.bin|objects\.inv)$`)
 	// builtData is what the programs of a static site load. These extensions also stand for
 	// firmware, databases and git's bundles, so each counts only where its tools put it.
-	builtData = regexp.MustCompile(`(^|/)(` +
+	builtData = lazyregexp.New(`(^|/)(` +
 		`(assets|static|build|models?|scenes?|gltf)/(.*/)?[^/]+\.(bin|data|mem|pck|pbf)|` + // glTF, Unity, maps
 		`(scene|group\d+-shard\d+of\d+)\.bin|index\.(pck|data)|` + // glTF, TensorFlow.js, Godot, Emscripten
 		`streamingassets/.+\.(bundle|hash|bank)|_framework/.+\.(dll|dat|blat|webcil)|assets/notices)$`) // Unity, Blazor, Flutter
 	// toolNames are read by package managers, compilers and hosts.
-	toolNames = regexp.MustCompile(`^((package|package-lock|npm-shrinkwrap|composer|bower|deno|[jt]sconfig|angular|nx|turbo|lerna|` +
+	toolNames = lazyregexp.New(`^((package|package-lock|npm-shrinkwrap|composer|bower|deno|[jt]sconfig|angular|nx|turbo|lerna|` +
 		`firebase|vercel|wrangler|appsettings|local\.settings|sftp|sftp-config|cypress|renovate|terraform)(\..*)?\.json|` +
 		`requirements.*\.txt|cmakelists\.txt)$`)
-	secretNames = regexp.MustCompile(`(^|[-_./])(credentials?|secrets?|passwords|passwd|service[-_]?account(key)?|api[-_]?keys?|adminsdk)([-_./]|$)|` +
+	secretNames = lazyregexp.New(`(^|[-_./])(credentials?|secrets?|passwords|passwd|service[-_]?account(key)?|api[-_]?keys?|adminsdk)([-_./]|$)|` +
 		`(^|/)(password|token|keys?)\.[a-z]+$`)
-	settingsNames = regexp.MustCompile(`(^|[-_./])(config|conf|configuration|settings|env|environment|database|db|parameters|production|local)([-_./]|$)`)
-	password      = regexp.MustCompile(`(?i)(pass|password|passwd|pwd|secret|token|(private|secret|access)_?key)"?\s*[:=]\s*"?[^"\s,{}\[]|://[^/\s:"]+:[^/\s@"]+@`)
+	settingsNames = lazyregexp.New(`(^|[-_./])(config|conf|configuration|settings|env|environment|database|db|parameters|production|local)([-_./]|$)`)
+	password      = lazyregexp.New(`(?i)(pass|password|passwd|pwd|secret|token|(private|secret|access)_?key)"?\s*[:=]\s*"?[^"\s,{}\[]|://[^/\s:"]+:[^/\s@"]+@`)
 
 	assetFolders       = set("assets static build dist js scripts css fonts media themes wp-content wp-includes _next _nuxt")
 	translationFolders = set("locales locale i18n l10n lang langs languages translations")
 
 	// pageStart matches a page, a feed or a sitemap, after any declarations and comments.
-	pageStart = regexp.MustCompile(`(?is)^(\x{FEFF}|\s|<\?xml.*?\?>|<!--.*?-->)*<(!doctype html|html|rss|feed|rdf:rdf|urlset|sitemapindex|opensearchdescription)[\s>]`)
+	pageStart = lazyregexp.New(`(?is)^(\x{FEFF}|\s|<\?xml.*?\?>|<!--.*?-->)*<(!doctype html|html|rss|feed|rdf:rdf|urlset|sitemapindex|opensearchdescription)[\s>]`)
 )
 
 func hasFolder(p string, folders map[string]bool) bool {

@@ -8,9 +8,10 @@ package private
 import (
 	"io"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // Dir is the directory at an application's top that is never served, whatever its flags.
@@ -56,11 +57,11 @@ var (
 	// toolFiles have Composer's passwords, and what PHP says of its errors.
 	toolFiles = set("auth.json error_log error.log debug.log php_errors.log")
 
-	variablesName = regexp.MustCompile(`(^|\.)env(\.(local|dev|development|test|staging|prod|production))?$`)
+	variablesName = lazyregexp.New(`(^|\.)env(\.(local|dev|development|test|staging|prod|production))?$`)
 	// sideName matches shop.db-wal, but no page such as my-journal.
-	sideName = regexp.MustCompile(`\.[a-z0-9]+-(wal|shm|journal)$`)
+	sideName = lazyregexp.New(`\.[a-z0-9]+-(wal|shm|journal)$`)
 	// backupName matches db-backup and dump-2026-10-01, but neither tcpdump nor backup-1.2.
-	backupName = regexp.MustCompile(`^((db|database|site|full|sql|mysql|pg)[-_.]?)?(backups?|dump|db|database)([-_.]?\d{4}[-_.:t\d]*z?)?$`)
+	backupName = lazyregexp.New(`^((db|database|site|full|sql|mysql|pg)[-_.]?)?(backups?|dump|db|database)([-_.]?\d{4}[-_.:t\d]*z?)?$`)
 )
 
 // fileName is the last name of a path, in lower case.

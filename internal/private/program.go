@@ -8,10 +8,11 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 const (
@@ -31,8 +32,8 @@ var (
 	// runners start the script that they are given.
 	runners = strings.Fields("node nodejs nodemon bun deno pm2 pm2-runtime forever ts-node tsx babel-node")
 
-	commandWord = regexp.MustCompile(`[\w./@-]+`)
-	localImport = regexp.MustCompile("\\b(?:require|import|from)\\s*\\(?\\s*['\"`](\\.\\.?(?:/[^'\"`\\n]*)?)['\"`]")
+	commandWord = lazyregexp.New(`[\w./@-]+`)
+	localImport = lazyregexp.New("\\b(?:require|import|from)\\s*\\(?\\s*['\"`](\\.\\.?(?:/[^'\"`\\n]*)?)['\"`]")
 )
 
 // StartScript returns the start script in the text of a package.json, if it starts a program.

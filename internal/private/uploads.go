@@ -5,15 +5,16 @@ package private
 
 import (
 	"path"
-	"regexp"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 var (
 	// uploadFolders have the usual names, and those of Laravel, Drupal and MediaWiki.
-	uploadFolders = regexp.MustCompile(`(^|/)(uploads?|attachments|blogs\.dir|fileadmin|storage/app/public|sites/[^/]+/files|images/[0-9a-f]/[0-9a-f]{2})/`)
-	otherFolders  = regexp.MustCompile(`(^|/)([^/]*backup[^/]*|updraft|wp-snapshots|([^/]*[-_])?logs?|cache|tmp|temp|sessions|config|vendor|node_modules)/`)
-	phpSource     = regexp.MustCompile(`(?i)\.(php\d*|phps|phtml|pht)($|[^a-z0-9])`)
+	uploadFolders = lazyregexp.New(`(^|/)(uploads?|attachments|blogs\.dir|fileadmin|storage/app/public|sites/[^/]+/files|images/[0-9a-f]/[0-9a-f]{2})/`)
+	otherFolders  = lazyregexp.New(`(^|/)([^/]*backup[^/]*|updraft|wp-snapshots|([^/]*[-_])?logs?|cache|tmp|temp|sessions|config|vendor|node_modules)/`)
+	phpSource     = lazyregexp.New(`(?i)\.(php\d*|phps|phtml|pht)($|[^a-z0-9])`)
 	// ownKinds are what an application writes for itself: settings, state, logs and code.
 	ownKinds = set(`.yml .yaml .ini .toml .conf .cfg .config .neon .properties .json .xml .md .txt .lock .log .pid .cache .dat .ser
 		.inc .tpl .twig .sh .py .rb .pl .bak .backup .old .orig .save .tmp .swp`)

@@ -6,6 +6,7 @@ import (
 	"embed"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -13,10 +14,12 @@ import (
 var files embed.FS
 
 // Page fetches the daemon's answers from addresses beside its own, named after their methods.
-var Page = strings.NewReplacer(
-	"<style>", "<style>\n"+read("page.css"),
-	"<script>", "<script>\n"+read("text.js", "charts.js", "colony.js", "storage.js", "links.js", "apps.js", "commands.js", "overview.js", "poll.js"),
-).Replace(read("page.html"))
+var Page = sync.OnceValue(func() string {
+	return strings.NewReplacer(
+		"<style>", "<style>\n"+read("page.css"),
+		"<script>", "<script>\n"+read("text.js", "charts.js", "colony.js", "storage.js", "links.js", "apps.js", "commands.js", "overview.js", "poll.js"),
+	).Replace(read("page.html"))
+})
 
 func read(names ...string) (all string) {
 	for _, name := range names {

@@ -65,11 +65,11 @@ func (d *Server) Handler() http.Handler {
 	// cookie yet.
 	mux.HandleFunc("GET /"+d.Place+"/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		fmt.Fprint(w, Page)
+		fmt.Fprint(w, Page())
 	})
 	mux.HandleFunc("GET /"+d.Place+"/{method}", d.answer)
 	policy := fmt.Sprintf("default-src 'none'; connect-src 'self'; img-src data:; style-src %s; script-src %s; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-		Hashes(Page, "style"), Hashes(Page, "script"))
+		Hashes(Page(), "style"), Hashes(Page(), "script"))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -20,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/dist"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -41,10 +41,10 @@ type gateway struct {
 }
 
 var (
-	siteName = regexp.MustCompile(`^(https?://)?([\pL\d][\pL\d.-]*|\[[\da-fA-F:.]+\])?(:\d+)?$`)
+	siteName = lazyregexp.New(`^(https?://)?([\pL\d][\pL\d.-]*|\[[\da-fA-F:.]+\])?(:\d+)?$`)
 	// Both are an S3 key too.
-	userName = regexp.MustCompile(`^[\w.-]+$`)
-	password = regexp.MustCompile(`^[!-9;-~]{12,72}$`)
+	userName = lazyregexp.New(`^[\w.-]+$`)
+	password = lazyregexp.New(`^[!-9;-~]{12,72}$`)
 )
 
 func (g *gateway) check(f *faults) {

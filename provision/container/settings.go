@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -22,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/daemon"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/config"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse"
 	"github.com/honeyant/honeyant/internal/parse/saved"
 	"github.com/honeyant/honeyant/provision/doctor"
@@ -208,7 +208,7 @@ func fill(environ []string, known map[string]*string) (unknown faults) {
 
 // notASetting matches empty variables, those of the programs themselves, and those that Kubernetes
 // sets for a service whose name begins with "honeyant".
-var notASetting = regexp.MustCompile(`^\w*=$|^(DIR|IMAGE|VERSION|GATEWAY_(DIR|ADDRESSES)|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_)\w*)=|^(\w+_)?PORT=\w+://`)
+var notASetting = lazyregexp.New(`^\w*=$|^(DIR|IMAGE|VERSION|GATEWAY_(DIR|ADDRESSES)|(\w+_)?(SERVICE_(HOST|PORT)|PORT_\d+_)\w*)=|^(\w+_)?PORT=\w+://`)
 
 func (f *faults) yes(setting, text string) bool {
 	if text != "" && text != "yes" && text != "no" {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // host is a machine that may run containers. It gets findings only for the engines that it has.
@@ -85,8 +85,8 @@ func (h *host) checkVolumes(ctx context.Context) []Finding {
 }
 
 var (
-	podmanPlugin  = regexp.MustCompile(`(?m)^[^#\n]*honeyant\.sock`)
-	podmanTimeout = regexp.MustCompile(`(?m)^\s*volume_plugin_timeout\s*=`)
+	podmanPlugin  = lazyregexp.New(`(?m)^[^#\n]*honeyant\.sock`)
+	podmanTimeout = lazyregexp.New(`(?m)^\s*volume_plugin_timeout\s*=`)
 )
 
 // checkEngines notices engines that need a step of their own.

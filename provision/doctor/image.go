@@ -3,7 +3,6 @@ package doctor
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,10 +11,11 @@ import (
 	"github.com/honeyant/honeyant/filesystem/fuse/holder"
 	"github.com/honeyant/honeyant/internal/host/howto"
 	"github.com/honeyant/honeyant/internal/host/proc"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // containerID is the host name that an engine gives a container outside the host's network.
-var containerID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+var containerID = lazyregexp.New(`^[0-9a-f]{12}$`)
 
 // rights are what a container was given.
 type rights struct {

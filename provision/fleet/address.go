@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/internal/config"
 	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // A machine announces the address of its default route. Across clouds or inside a VPN the others
@@ -25,7 +25,7 @@ import (
 const mostAddresses = 6 // that are tried for one machine
 
 // localLink matches the interfaces of containers and guests, which other machines do not reach.
-var localLink = regexp.MustCompile(`^(docker|br-|virbr|cni|flannel|podman|lxc|lxd|veth)`)
+var localLink = lazyregexp.New(`^(docker|br-|virbr|cni|flannel|podman|lxc|lxd|veth)`)
 
 // carrierNAT is the range that Tailscale uses. netip does not count it as private.
 var carrierNAT = netip.MustParsePrefix("100.64.0.0/10")

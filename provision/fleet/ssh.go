@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/shell"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -133,7 +134,7 @@ func (h *host) sshHost(ctx context.Context) string {
 }
 
 // otherUser matches what cloud-init makes the key of root answer.
-var otherUser = regexp.MustCompile(`login as the user "([a-z_][a-z0-9_.-]*)"`)
+var otherUser = lazyregexp.New(`login as the user "([a-z_][a-z0-9_.-]*)"`)
 
 // askedUser returns the user as whom a refused login should be repeated, or "".
 func askedUser(err error) string {

@@ -7,11 +7,11 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/daemon/setup"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // adviseUnit lists the step that brings a unit back. name is that of its stored file.
@@ -27,7 +27,7 @@ func (r *Restorer) adviseUnit(name, unit string) {
 	r.again(what, line)
 }
 
-var addressLike = regexp.MustCompile(`\d+(\.\d+){3}|[[:xdigit:]]*(:[[:xdigit:]]*){2,}`)
+var addressLike = lazyregexp.New(`\d+(\.\d+){3}|[[:xdigit:]]*(:[[:xdigit:]]*){2,}`)
 
 // foreignAddresses returns the IP addresses in a text that are not this machine's.
 func foreignAddresses(text string) (all []string) {

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // Location names a bucket, or the part of it under a prefix.
@@ -21,10 +21,10 @@ type Location = honeyant.BucketLocation
 const maxPrefix = 800
 
 var (
-	bucketName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{1,253}[A-Za-z0-9]$`)
-	regionName = regexp.MustCompile(`^[A-Za-z0-9-]{1,63}$`)
+	bucketName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{1,253}[A-Za-z0-9]$`)
+	regionName = lazyregexp.New(`^[A-Za-z0-9-]{1,63}$`)
 	// These providers put the region into the host name.
-	regionInHost = regexp.MustCompile(`^(?:s3\.(?:dualstack\.)?([a-z0-9-]+)\.(?:amazonaws\.com|backblazeb2\.com|wasabisys\.com|scw\.cloud|io\.cloud\.ovh\.net)|([a-z0-9]+)\.your-objectstorage\.com)$`)
+	regionInHost = lazyregexp.New(`^(?:s3\.(?:dualstack\.)?([a-z0-9-]+)\.(?:amazonaws\.com|backblazeb2\.com|wasabisys\.com|scw\.cloud|io\.cloud\.ovh\.net)|([a-z0-9]+)\.your-objectstorage\.com)$`)
 )
 
 // IsURL reports whether text begins with s3://.

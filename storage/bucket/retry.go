@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +15,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -159,10 +159,10 @@ func (c *Client) quote(status int, code, message string) string {
 const shortestSecret = 6
 
 // limitReached matches what MinIO, Ceph, Garage and Backblaze say. S3 has no code for it.
-var limitReached = regexp.MustCompile(`(?i)quota ?(exceeded|is reached)|cap[ _]exceeded`)
+var limitReached = lazyregexp.New(`(?i)quota ?(exceeded|is reached)|cap[ _]exceeded`)
 
 // objectLocked matches what Cloudflare, MinIO, Amazon and Google say.
-var objectLocked = regexp.MustCompile(`ObjectLocked|WORM protected|protected by object lock|RetentionPolicyNotMet`)
+var objectLocked = lazyregexp.New(`ObjectLocked|WORM protected|protected by object lock|RetentionPolicyNotMet`)
 
 // Causes of errors.
 var (

@@ -5,19 +5,19 @@ package command
 
 import (
 	"errors"
-	"regexp"
 	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse"
 )
 
 var (
-	wholeType = regexp.MustCompile(`^u?int\d*$`)
-	grouped   = regexp.MustCompile(`^[1-9]\d{0,2}([,. '’]\d{3})+$`)
-	noDigit   = regexp.MustCompile(`\D`)
+	wholeType = lazyregexp.New(`^u?int\d*$`)
+	grouped   = lazyregexp.New(`^[1-9]\d{0,2}([,. '’]\d{3})+$`)
+	noDigit   = lazyregexp.New(`\D`)
 )
 
 // whole is a flag for a whole number, which may have marks between its thousands.

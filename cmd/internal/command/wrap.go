@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // helpWidth returns the width of help, also in a pipe: that usually leads to a pager.
@@ -58,7 +59,7 @@ func reflow(s string, width int) string {
 }
 
 // itemHead matches the indentation and the term of a list item: `  --flag value   `.
-var itemHead = regexp.MustCompile(`^ +(\S+( \S+){0,2}  +)?`)
+var itemHead = lazyregexp.New(`^ +(\S+( \S+){0,2}  +)?`)
 
 // wrap breaks a line between words. A list item continues below its description.
 func wrap(line string, width int) string {

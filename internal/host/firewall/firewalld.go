@@ -7,9 +7,10 @@ package firewall
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 type firewalld struct{ run runner }
@@ -58,9 +59,9 @@ func (f firewalld) look(ctx context.Context) (func(Need) State, error) {
 var (
 	firewalldServices = map[string]int{"http": 80, "https": 443}
 
-	firewalldList = regexp.MustCompile(`(?m)^\s*(?:services|ports):(.*)`)
+	firewalldList = lazyregexp.New(`(?m)^\s*(?:services|ports):(.*)`)
 	// firewalldRich has the port or the service of a rich rule.
-	firewalldRich = regexp.MustCompile(`(?:port port="([^"]+)" protocol="tcp"|service name="([^"]+)")`)
+	firewalldRich = lazyregexp.New(`(?:port port="([^"]+)" protocol="tcp"|service name="([^"]+)")`)
 )
 
 // firewalldState judges by the output of `firewall-cmd --list-all`, which shows the default zone.

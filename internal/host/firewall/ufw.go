@@ -7,10 +7,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 type ufw struct{ run runner }
@@ -45,7 +46,7 @@ func (u ufw) look(ctx context.Context) (func(Need) State, error) {
 	return func(n Need) State { return ufwState(status, n) }, nil
 }
 
-var ufwEnabled = regexp.MustCompile(`(?mi)^ENABLED=["']?yes`)
+var ufwEnabled = lazyregexp.New(`(?mi)^ENABLED=["']?yes`)
 
 func ufwIsEnabled() bool {
 	text, _ := os.ReadFile("/etc/ufw/ufw.conf") // without it, ufw does not start
@@ -54,9 +55,9 @@ func ufwIsEnabled() bool {
 
 var (
 	// ufwLine has the target, the action and the source of a rule for incoming connections.
-	ufwLine = regexp.MustCompile(`(?m)^([^#\n]+?) +(ALLOW|LIMIT|DENY|REJECT) IN +([^#\n]*)`)
+	ufwLine = lazyregexp.New(`(?m)^([^#\n]+?) +(ALLOW|LIMIT|DENY|REJECT) IN +([^#\n]*)`)
 	// ufwRemark is a profile's name, the mark of IPv6, or a level of logging.
-	ufwRemark = regexp.MustCompile(` *\(.*\)`)
+	ufwRemark = lazyregexp.New(` *\(.*\)`)
 )
 
 // ufwState judges by the output of `ufw status verbose`, in which the first match wins.

@@ -7,8 +7,9 @@ package howto
 import (
 	"cmp"
 	"os"
-	"regexp"
 	"strings"
+
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
 
 // Two machines without a name.
@@ -52,7 +53,7 @@ func exists(path string) bool {
 }
 
 // nodeName matches only what Kubernetes allows, since people paste it into a shell.
-var nodeName = regexp.MustCompile(`^(?:n\d+ \(([a-z\d.-]+)\)|([a-z\d.-]+))$`)
+var nodeName = lazyregexp.New(`^(?:n\d+ \(([a-z\d.-]+)\)|([a-z\d.-]+))$`)
 
 // pod returns a shell word for the daemon's pod on a machine.
 func pod(machine string) string {

@@ -8,10 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse/saved"
 )
 
@@ -21,12 +21,12 @@ const MaxBytes = 256 << 10
 const namePattern = `[A-Za-z_][A-Za-z0-9_.-]*`
 
 var (
-	validName  = regexp.MustCompile(`^` + namePattern + `$`)
-	assignment = regexp.MustCompile(`^(?:export[ \t]+)?(` + namePattern + `)[ \t]*=`)
-	comment    = regexp.MustCompile(`[ \t]#.*`)
-	quoted     = regexp.MustCompile(`(?s)^(?:'[^']*'|"(?:[^"\\]|\\.)*")`)
-	reference  = regexp.MustCompile(`\$\{[^}\n]*\}`)
-	escaped    = regexp.MustCompile(`\\[nrt"\\$]|` + reference.String())
+	validName  = lazyregexp.New(`^` + namePattern + `$`)
+	assignment = lazyregexp.New(`^(?:export[ \t]+)?(` + namePattern + `)[ \t]*=`)
+	comment    = lazyregexp.New(`[ \t]#.*`)
+	quoted     = lazyregexp.New(`(?s)^(?:'[^']*'|"(?:[^"\\]|\\.)*")`)
+	reference  = lazyregexp.New(`\$\{[^}\n]*\}`)
+	escaped    = lazyregexp.New(`\\[nrt"\\$]|` + reference.String())
 
 	escapes = map[string]string{`\n`: "\n", `\r`: "\r", `\t`: "\t", `\"`: `"`, `\\`: `\`, `\$`: "$"}
 
@@ -116,7 +116,7 @@ func (r *reader) value() (string, error) {
 	return r.expand(inner, escaped)
 }
 
-func (r *reader) expand(text string, special *regexp.Regexp) (_ string, err error) {
+func (r *reader) expand(text string, special *lazyregexp.Regexp) (_ string, err error) {
 	if r.skims {
 		return r.interpolate(text)
 	}

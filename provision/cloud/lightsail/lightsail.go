@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +24,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/capacity/advice"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse/saved"
 	"github.com/honeyant/honeyant/provision/cloud"
 )
@@ -99,7 +99,7 @@ func once(o *lightsail.Options) {
 	})
 }
 
-var version = regexp.MustCompile(`_\d+_\d+$`)
+var version = lazyregexp.New(`_\d+_\d+$`)
 
 // shortName is a bundle's name without its version: nano_ipv6_3_0 is nano-ipv6.
 func shortName(bundle string) string {
@@ -245,7 +245,7 @@ func machine(i *types.Instance, region string) cloud.VM {
 	return m
 }
 
-var zone = regexp.MustCompile(`^(.*\d)([a-z])$`)
+var zone = lazyregexp.New(`^(.*\d)([a-z])$`)
 
 // place reads a region or a zone of it, such as eu-central-1 or eu-central-1b.
 func (p *Provider) place(text string) (region, inZone string) {
