@@ -44,6 +44,12 @@ func (v *Volume) stage(ctx context.Context, op *meta.SetXattr) error {
 	return err
 }
 
+var batchKinds = map[string]metacache.BatchKind{
+	record.XattrBatch:      metacache.BatchOfRemovals,
+	record.XattrBatchNames: metacache.BatchOfNames,
+	record.XattrBatchEnd:   metacache.NoBatch,
+}
+
 // answerDoor answers the attributes that are questions; ok false: the name is none of them.
 func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) (value []byte, ok bool, err error) {
 	switch {
@@ -54,8 +60,8 @@ func (v *Volume) answerDoor(ctx context.Context, ino honeyant.Ino, name string) 
 			return nil, true, fault(ctx, "volume.GetXattr", name, err)
 		}
 		return []byte("1"), true, nil
-	case name == record.XattrBatch || name == record.XattrBatchEnd:
-		v.state.SetBatch(metacache.ThreadOf(ctx), name == record.XattrBatch)
+	case name == record.XattrBatch || name == record.XattrBatchNames || name == record.XattrBatchEnd:
+		v.state.SetBatch(metacache.ThreadOf(ctx), batchKinds[name])
 		return []byte("1"), true, nil
 	case name == record.XattrServer:
 		v.fences.Serves(metacache.ThreadOf(ctx))

@@ -10,7 +10,7 @@ const XattrVolume = "trusted.honeyant.volume"
 func OwnXattr(name string) bool {
 	switch name {
 	case XattrVolume, XattrSnapshot, XattrStage, XattrSocket, XattrConfigured, XattrUpload, XattrVersion, XattrGrown,
-		XattrBatch, XattrBatchEnd, XattrServer, XattrFirst:
+		XattrBatch, XattrBatchNames, XattrBatchEnd, XattrServer, XattrFirst:
 		return true
 	}
 	return false

@@ -12,9 +12,10 @@ const (
 	XattrServer     = "user.honeyant.server"     // get: the caller is not fenced for a lost name
 	XattrFirst      = "user.honeyant.first"      // get: Inode.FirstIno, or else the file's own number
 
-	// Between these two, the removals of the calling thread do not wait for the leader.
-	XattrBatch    = "user.honeyant.batch"     // get: begins a batch
-	XattrBatchEnd = "user.honeyant.batch.end" // get: ends it
+	// In a batch, some changes of the calling thread do not wait for the leader.
+	XattrBatch      = "user.honeyant.batch"       // get: begins a batch of removals
+	XattrBatchNames = "user.honeyant.batch.names" // get: begins one of all changes of names
+	XattrBatchEnd   = "user.honeyant.batch.end"   // get: ends either
 
 	// These two have a mark, a space and a version of an open file. The mark is new whenever this
 	// machine has changed or dropped bytes that it had shown before their commit.

@@ -37,7 +37,7 @@
 //   - A Flush never waits for a recall, since a session must flush in order to return a lease.
 //
 // A change of a name may take or release a lock, so its call waits for the Flush (usage.go). Bulk
-// work, the policy names=lazy, a batch of removals (batch.go) and an S3 put (put.go) do not wait.
+// work, the policy names=lazy, a declared batch (batch.go) and an S3 put (put.go) do not wait.
 // The leader grants no exclusive lease on a directory under names=sync.
 //
 // fallocate reserves nothing, so the journal has it as a SetAttr of the size. Holes, zeroed ranges,
