@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"testing"
 	"time"
 
@@ -13,17 +14,21 @@ import (
 	"github.com/honeyant/honeyant/hosting/release"
 )
 
-const (
-	siteFiles = 600
-	siteDirs  = 6
-)
+const siteFiles = 600
 
-func sitePage(i int) string { return fmt.Sprintf("site/part%d/%d.html", i%siteDirs, i) }
+func sitePage(i int) string { return fmt.Sprintf("site/part%d/%d.html", i%6, i) }
+
+// packageFile lies as deep as the files of a node_modules, with as few neighbours.
+func packageFile(i int) string {
+	return fmt.Sprintf("node_modules/p%d/dist/lib/part%d/%d.js", i/30, i/6%5, i)
+}
 
 // deployer takes the steps of a deploy on a mount, each as the process that takes it in a colony.
+// The second mount is another machine, which serves the files.
 type deployer struct {
 	*testing.T
 	d      *daemon
+	page   func(i int) string
 	stored map[string]bool
 }
 
@@ -54,17 +59,19 @@ func (p *deployer) put(store release.Store, name string, text []byte) manifest.E
 
 // prepare is the command until the requests wait. The first pages are those of the edition.
 func (p *deployer) prepare(command *release.Tree, edition, pages int) (sum string) {
-	m := &manifest.Manifest{Entries: []manifest.Entry{{Path: "site", Mode: 0o755}}}
-	for i := range siteDirs {
-		m.Entries = append(m.Entries, manifest.Entry{Path: fmt.Sprint("site/part", i), Mode: 0o755})
-	}
+	m, dirs := &manifest.Manifest{}, map[string]bool{".": true}
 	for i := range siteFiles {
+		for dir := path.Dir(p.page(i)); !dirs[dir]; dir = path.Dir(dir) {
+			dirs[dir] = true
+			m.Entries = append(m.Entries, manifest.Entry{Path: dir, Mode: 0o755})
+		}
 		of := edition
 		if i >= pages {
 			of--
 		}
-		m.Entries = append(m.Entries, p.put(command.Store, sitePage(i), fmt.Appendf(nil, "page %d of edition %d", i, of)))
+		m.Entries = append(m.Entries, p.put(command.Store, p.page(i), fmt.Appendf(nil, "page %d of edition %d", i, of)))
 	}
+	manifest.SortEntries(m.Entries)
 	_, err := command.Preview(m)
 	p.ok(err)
 	text, sum := m.Encode()
@@ -77,62 +84,85 @@ func (p *deployer) prepare(command *release.Tree, edition, pages int) (sum strin
 	return sum
 }
 
-// deploy returns the requests of all steps, and those of the install.
-func (p *deployer) deploy(name string, edition, pages int) (all, waiting int) {
+// cost is that of a deploy: all requests to the mount, those of the install, and the install's
+// calls to the leader.
+type cost struct{ all, waiting, calls int }
+
+// count returns the requests of a step, and its calls to the leader.
+func (p *deployer) count(step string, work func()) (requests map[string]int, sum, calls int) {
 	time.Sleep(600 * time.Millisecond) // the kernel forgets the names
-	count := func(step string, work func()) (n int) {
-		requests := p.d.requests(work)
-		p.Log(name, step, requests)
-		if opened := requests["OPEN"]; step == "install" && edition > 1 && opened > siteFiles/10 {
-			p.Errorf("%s: %d files are opened while visitors wait", name, opened)
-		}
-		for _, some := range requests {
-			n += some
-		}
+	asked := func() (n int) {
+		_, err := fmt.Sscan(p.d.ask("local"), new(int), &n)
+		p.ok(err)
 		return n
 	}
+	before := asked()
+	requests = p.d.requests(work)
+	calls = asked() - before
+	p.Log(step, requests, calls)
+	for _, some := range requests {
+		sum += some
+	}
+	return requests, sum, calls
+}
+
+// visit reads a page in each directory on the other machine.
+func (p *deployer) visit(edition, pages int) {
+	seen := map[string]bool{}
+	for i := range pages {
+		if seen[path.Dir(p.page(i))] {
+			continue
+		}
+		seen[path.Dir(p.page(i))] = true
+		text, err := os.ReadFile(path.Join(p.d.paths[1], spec.AppDir("docs"), p.page(i)))
+		if string(text) != fmt.Sprintf("page %d of edition %d", i, edition) {
+			p.Errorf("%s has %q in edition %d: %v", p.page(i), text, edition, err)
+		}
+	}
+}
+
+func (p *deployer) deploy(edition, pages int) cost {
 	command := p.open()
 	var sum string
-	all = count("before", func() { sum = p.prepare(command, edition, pages) })
-	time.Sleep(600 * time.Millisecond)
-	waiting = count("install", func() {
+	_, before, _ := p.count("before", func() { sum = p.prepare(command, edition, pages) })
+	requests, waiting, calls := p.count("install", func() {
 		kept, err := p.open().Install(p.Context(), sum)
 		if p.ok(err); len(kept) > 0 {
 			p.Errorf("kept: %q", kept)
 		}
 	})
-	if text, _ := command.Dir.ReadFile(sitePage(0)); string(text) != fmt.Sprint("page 0 of edition ", edition) {
-		p.Errorf("%s: the first page has %q", name, text)
+	if opened := requests["OPEN"]; edition > 1 && opened > siteFiles/10 {
+		p.Errorf("%d files are opened while visitors wait", opened)
 	}
-	return all + waiting, waiting
+	p.visit(edition, pages)
+	return cost{before + waiting, waiting, calls}
 }
 
-func newDeployer(t *testing.T) *deployer {
-	p := &deployer{T: t, d: serve(t, 1), stored: map[string]bool{}}
+// deployThrice deploys new files, changes them all, and then changes one. Each has its limit.
+func deployThrice(t *testing.T, page func(int) string, limits [3]cost) *deployer {
+	p := &deployer{T: t, d: serve(t, 2), page: page, stored: map[string]bool{}}
 	for _, dir := range []string{spec.AppDir("docs"), spec.StoreDir("docs")} {
 		p.ok(os.MkdirAll(p.d.paths[0]+dir, 0o700))
+	}
+	for i, pages := range []int{siteFiles, siteFiles, 1} {
+		got, most := p.deploy(i+1, pages), limits[i]
+		t.Logf("deploy %d costs %+v", i+1, got)
+		if got.all > most.all || got.waiting > most.waiting || got.calls > most.calls {
+			t.Errorf("want at most %+v", most)
+		}
 	}
 	return p
 }
 
+func TestRequestsOfADeployOfPackages(t *testing.T) {
+	const n = siteFiles
+	deployThrice(t, packageFile, [3]cost{{25 * n, 19 * n, n}, {40 * n, 14 * n, n}, {500, 350, 100}})
+}
+
 // The limits leave room for a slow host, on which the kernel forgets what a listing has told it.
 func TestRequestsOfADeploy(t *testing.T) {
-	p := newDeployer(t)
-	for i, c := range []struct {
-		name                   string
-		pages                  int
-		mostInAll, mostWaiting int
-	}{
-		{"new files", siteFiles, 22 * siteFiles, 16 * siteFiles},
-		{"changed files", siteFiles, 40 * siteFiles, 14 * siteFiles},
-		{"one changed file", 1, 500, 350},
-	} {
-		all, waiting := p.deploy(c.name, i+1, c.pages)
-		t.Logf("%s: %d requests, %d of them while visitors wait", c.name, all, waiting)
-		if all > c.mostInAll || waiting > c.mostWaiting {
-			t.Errorf("%s: want at most %d and %d", c.name, c.mostInAll, c.mostWaiting)
-		}
-	}
+	const n = siteFiles
+	p := deployThrice(t, sitePage, [3]cost{{22 * n, 16 * n, n}, {40 * n, 14 * n, n / 2}, {500, 350, 100}})
 
 	// The mount's stamps must show a write that keeps size and mtime, also before it is committed.
 	app := p.open()

@@ -129,16 +129,11 @@ func neededFiles(store release.Store, releases []spec.ReleaseRecord) (needed map
 		if needed[r.Files] {
 			continue
 		}
-		m, err := store.Manifest(r.Files)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		switch err := store.NoteSums(r.Files, needed); {
+		case err == nil:
+			needed[r.Files] = true
+		case !errors.Is(err, fs.ErrNotExist):
 			unread = err
-		}
-		if err != nil {
-			continue
-		}
-		needed[r.Files] = true
-		for _, e := range slices.Concat(m.Entries, m.Replaces) {
-			needed[e.Sum] = true
 		}
 	}
 	return needed, unread

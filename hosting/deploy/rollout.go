@@ -72,6 +72,7 @@ type Application struct {
 	dropsRoot bool // its jobs are to get its own user
 	printed   printedProject
 	digests   *release.Digests // spare its trees a second reading of each file
+	decoded   *release.Decoded // and a second decoding of each manifest
 }
 
 // Open returns an application that exists. Errors: NotExist.
@@ -170,7 +171,8 @@ func (a *Application) tree() (*release.Tree, error) {
 		return nil, err
 	}
 	a.digests = cmp.Or(a.digests, tree.Digests)
-	tree.Digests, tree.Roles = a.digests, a.roles
+	a.decoded = cmp.Or(a.decoded, &release.Decoded{})
+	tree.Digests, tree.Store.Decoded, tree.Roles = a.digests, a.decoded, a.roles
 	tree.Roles.Static = a.Current != nil && a.Current.Spec.Kind == spec.StaticApp
 	return tree, nil
 }

@@ -25,7 +25,7 @@ type listing struct {
 func list(root *os.Root, dir string) (listing, error) {
 	const piece = 4096
 	l := listing{sides: map[string][]string{}, isEmpty: true}
-	d, err := root.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	d, err := openBeneath(root, dir, os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return l, nil
 	}
@@ -52,13 +52,13 @@ func list(root *os.Root, dir string) (listing, error) {
 }
 
 // hasSignature follows no link: one to a database is a part of the code.
-func hasSignature(root *os.Root, name string) (bool, error) {
+func hasSignature(root directory, name string) (bool, error) {
 	first, err := head(root, name, spec.SignatureBytes)
 	return spec.HasDatabaseSignature(first), err
 }
 
 // head returns the first bytes of a regular file, and none of anything else.
-func head(root *os.Root, name string, size int) ([]byte, error) {
+func head(root directory, name string, size int) ([]byte, error) {
 	info, err := root.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || err == nil && !info.Mode().IsRegular() {
 		return nil, nil

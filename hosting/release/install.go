@@ -52,18 +52,16 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 			return nil, err
 		}
 	}
-	known.releases[sum] = p.target
+	known.texts[sum] = p.text
 	known.Own = slices.Sorted(maps.Keys(p.own))
 	known.Bringing = p.bringing()
-	if err := t.writeState("", known); err != nil {
+	if err := t.writeState("", known.texts, known.paths); err != nil {
 		return nil, err
 	}
 	if err := Durably(t.Dir, func() error { return t.swap(ctx, p, n) }); err != nil {
 		return nil, err
 	}
-	known.releases = map[string]*manifest.Manifest{sum: p.target}
-	known.paths = p.outcome()
-	return p.kept, t.writeState(sum, known)
+	return p.kept, t.writeState(sum, map[string][]byte{sum: p.text}, p.outcome())
 }
 
 // stageNow is for an Install that finds no fitting preparation, as when a release is taken back.
@@ -75,12 +73,21 @@ func (t *Tree) stageNow(ctx context.Context, p *plan) (*notes, error) {
 	return n, t.stage(ctx, stagingDir, n, p.puts, nil)
 }
 
-// plan also runs beside, while it reads the two lists that take most of a small Install.
 func (t *Tree) plan(sum string, beside func()) (*plan, state, error) {
+	p, known, err := t.compareWith(sum, beside)
+	if err != nil {
+		return nil, known, err
+	}
+	return p, known, p.decideAll()
+}
+
+// compareWith also runs beside, while it reads the two lists that take most of a small Install.
+func (t *Tree) compareWith(sum string, beside func()) (*plan, state, error) {
 	var target *manifest.Manifest
+	var text []byte
 	var missing error
 	var reading sync.WaitGroup
-	reading.Go(func() { target, missing = t.Store.Manifest(sum) })
+	reading.Go(func() { target, text, missing = t.Store.manifestWithText(sum) })
 	if beside != nil {
 		reading.Go(beside)
 	}
@@ -90,7 +97,11 @@ func (t *Tree) plan(sum string, beside func()) (*plan, state, error) {
 		return nil, known, err
 	}
 	p, err := t.newPlan(known, sum, target)
-	return p, known, err
+	if err != nil {
+		return nil, known, err
+	}
+	p.text = text
+	return p, known, nil
 }
 
 // Save copies a file or link of the application into the store, for Manifest.Replaces. It leaves a

@@ -168,3 +168,40 @@ func TestAnInstallOfTheLastVersionIsFinished(t *testing.T) {
 	r.install(sum)
 	r.endsWith(edition("b"))
 }
+
+// Entries beyond the first shelf wait in directories of their own.
+func TestAnInstallFromSeveralShelvesIsMendedAfterACut(t *testing.T) {
+	wide := func(mark string) files {
+		all := files{"b/link": "->" + mark, "c/only-" + mark + "/deep/0": mark, "c/0": mark}
+		for i := range shelfSize {
+			all[fmt.Sprint("a/", i)] = mark
+		}
+		return all
+	}
+	r := newRig(t)
+	r.deploy(wide("a"))
+	sum := r.prepare(wide("b"))
+	if _, err := r.Dir.Stat(r.preparedName(sum) + "/1"); err != nil {
+		t.Fatal(err)
+	}
+	cut := errors.New("the power has failed")
+	var steps atomic.Int64
+	r.step = func() error {
+		if steps.Add(1) > shelfSize/2 {
+			return cut
+		}
+		return nil
+	}
+	if _, err := r.Install(t.Context(), sum); !errors.Is(err, cut) {
+		t.Fatal(err)
+	}
+	r.anew()
+	r.install(sum)
+	r.endsWith(wide("b"))
+
+	sum = r.prepare(wide("c"))
+	r.write(files{"c/only-c/photo": "mine"})
+	r.ok(r.Store.Prune(map[string]bool{sum: true}))
+	r.install(sum)
+	r.endsWith(wide("c"), files{"c/only-c/photo": "mine"})
+}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"sync"
@@ -65,7 +64,7 @@ func (p *plan) look(name string) (*entry, error) {
 
 // lookAt is look for a path that is called at in dir. It also tells whether it has found a file
 // that is known to be no database.
-func (p *plan) lookAt(dir *os.Root, at, name string) (found *entry, isPlain bool, _ error) {
+func (p *plan) lookAt(dir directory, at, name string) (found *entry, isPlain bool, _ error) {
 	if name == source.EnvFile {
 		first, err := head(dir, at, len(source.EnvFileHead))
 		if string(first) == source.EnvFileHead || err != nil { // it has only stood in for the project's own
@@ -99,11 +98,11 @@ func (p *plan) lookAhead(names []string) {
 	names = slices.DeleteFunc(slices.Clone(names), p.data.named.Covers)
 	_ = forEach(context.Background(), runsOf(names), func(run []string) error {
 		parent := path.Dir(run[0])
-		dir, err := openDir(p.dir, parent)
+		dir, err := holdDir(p.dir, parent)
 		if err != nil {
 			return nil
 		}
-		defer dir.Close()
+		defer dir.close()
 		_, _ = p.data.list(parent) // first, since a listing gives the kernel the attributes too
 		for _, name := range run {
 			found, isPlain, err := p.lookAt(dir, path.Base(name), name)
@@ -111,7 +110,7 @@ func (p *plan) lookAhead(names []string) {
 				continue
 			}
 			p.seen.Store(name, found)
-			if isPlain {
+			if isPlain || found == nil || found.Sum == "" {
 				p.data.signed.Store(name, false)
 			} else if is, err := hasSignature(dir, path.Base(name)); err == nil {
 				p.data.signed.Store(name, is)
@@ -129,7 +128,7 @@ func (p *plan) lookOnce(name string) (*entry, error) {
 }
 
 // describe returns what is at a path, or nil.
-func describe(dir *os.Root, name string, worthReading func(size int64) bool) (*entry, error) {
+func describe(dir directory, name string, worthReading func(size int64) bool) (*entry, error) {
 	e, info, err := inspect(dir, name)
 	if e != nil && info.Mode().IsRegular() && worthReading(info.Size()) {
 		_, err = digest(dir, name, e)
@@ -138,7 +137,7 @@ func describe(dir *os.Root, name string, worthReading func(size int64) bool) (*e
 }
 
 // inspect is describe without reading, so each file is foreign.
-func inspect(dir *os.Root, name string) (*entry, fs.FileInfo, error) {
+func inspect(dir directory, name string) (*entry, fs.FileInfo, error) {
 	info, err := dir.Lstat(name)
 	if isAbsent(err) {
 		return nil, nil, nil
@@ -163,7 +162,7 @@ func isAbsent(err error) bool {
 }
 
 // digest gives an entry the sum and size of a file, and reports whether it begins as a database.
-func digest(dir *os.Root, name string, e *entry) (isSigned bool, _ error) {
+func digest(dir directory, name string, e *entry) (isSigned bool, _ error) {
 	f, err := openRegular(dir, name)
 	if err != nil {
 		return false, err

@@ -7,9 +7,11 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"slices"
+	"strconv"
 )
 
 const (
@@ -17,6 +19,9 @@ const (
 	notesFile = "notes"
 	// maxNotes bounds what is read of it.
 	maxNotes = 2 * maxState
+	// shelfSize is after how many entries the next directory begins. A machine takes the leases on
+	// 1,024 neighbours at a time, and could not keep those of a directory that had all.
+	shelfSize = 512
 )
 
 // notes say what a staging directory has, and what the application's directory had at that time.
@@ -24,28 +29,40 @@ type notes struct {
 	Release  string          `json:"release"`
 	Returned []entry         `json:"returned,omitempty"` // see plan
 	Puts     map[string]bool `json:"puts"`               // true for a directory
+	// Shelves has, by their later directory, where entries wait. Without one, that is the top.
+	Shelves map[string]string `json:"shelves,omitempty"`
 	// Old has the sums of the files that the plan replaces or removes.
 	Old map[string]content `json:"old,omitempty"`
 }
 
 // notesOf returns those of a staging directory that has only these entries.
 func notesOf(puts []entry) *notes {
-	n := &notes{Puts: map[string]bool{}}
+	n := &notes{Puts: map[string]bool{}, Shelves: map[string]string{}}
 	for _, e := range puts {
 		n.Puts[e.Path] = e.IsDir()
+	}
+	counts, before := map[string]int{}, 0
+	for _, name := range topmost(puts) {
+		counts[path.Dir(name)]++
+	}
+	for _, dir := range slices.Sorted(maps.Keys(counts)) {
+		if before >= shelfSize {
+			n.Shelves[dir] = strconv.Itoa(before / shelfSize)
+		}
+		before += counts[dir]
 	}
 	return n
 }
 
 // place returns where a path is staged. A staged directory has all that is in it, and the others
-// lie at the top, under a name that only their path decides.
+// lie on a shelf, under a name that only their path decides.
 func (n *notes) place(name string) string {
 	top := name
 	for dir := path.Dir(top); dir != "." && n.Puts[dir]; dir = path.Dir(top) {
 		top = dir
 	}
 	sum := sha256.Sum256([]byte(top))
-	return hex.EncodeToString(sum[:16]) + name[len(top):]
+	return path.Join(n.Shelves[path.Dir(top)], hex.EncodeToString(sum[:16])) + name[len(top):]
 }
 
 // covers reports whether all entries of a plan are staged. It may have fewer than were prepared.

@@ -7,11 +7,12 @@ import (
 	"maps"
 	"os"
 	"path"
-	"runtime"
 	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/honeyant/honeyant/api/door"
 )
 
 const (
@@ -19,6 +20,8 @@ const (
 	workers = 16
 	// longestRun is the most paths for which a directory is opened once.
 	longestRun = 512
+	// mostShares bounds the batches of one step, each of which costs two requests.
+	mostShares = 4 * workers
 )
 
 // forEach works on several items at a time, and begins none after a failure.
@@ -30,16 +33,38 @@ func forEach[T any](ctx context.Context, items []T, work func(T) error) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			runtime.LockOSThread() // the mount recognizes bulk work by its thread
-			defer runtime.UnlockOSThread()
 			return work(item)
 		})
 	}
 	return group.Wait()
 }
 
-// runsOf splits paths into runs that share their directory. An os.Root opens and closes each
-// directory of a path at every call, which would cost more requests than the work itself.
+// changeRuns works on the runs of some paths, and needs a sync after it. Outside a batch, each
+// change would wait for a commit if another machine has lately served its directory.
+func (t *Tree) changeRuns(ctx context.Context, names []string, work func(run []string) error) error {
+	if len(names) == 0 {
+		return nil
+	}
+	top, err := t.Dir.Open(".")
+	if err != nil {
+		return err
+	}
+	defer top.Close()
+	runs := runsOf(names)
+	shares := slices.Collect(slices.Chunk(runs, len(runs)/mostShares+1))
+	return forEach(ctx, shares, func(share [][]string) (err error) {
+		door.BatchNames(top, func() {
+			for i := 0; i < len(share) && err == nil; i++ {
+				if err = ctx.Err(); err == nil {
+					err = work(share[i])
+				}
+			}
+		})
+		return err
+	})
+}
+
+// runsOf splits paths into runs that share their directory, which is then looked up once.
 func runsOf(names []string) (runs [][]string) {
 	byParent := map[string][]string{}
 	for _, name := range names {

@@ -45,7 +45,7 @@ func (p *SnapshotDir) HasStored(sum string) bool {
 	if p.store == nil {
 		return false
 	}
-	_, err := Store{p.store}.Manifest(sum)
+	_, err := Store{Root: p.store}.Manifest(sum)
 	return err == nil
 }
 

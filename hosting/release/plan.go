@@ -27,6 +27,7 @@ type plan struct {
 	dir     *os.Root
 	digests *Digests
 	target  *manifest.Manifest
+	text    []byte // of the target, if that is stored
 	want    map[string]entry
 	brought map[string][]entry // by the releases that it may have
 	own     map[string]bool    // see state
@@ -54,9 +55,10 @@ const (
 	blocked           // the application has something else there
 )
 
+// newPlan compares the manifests. It has not yet looked at the directory.
 func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
-	p := &plan{dir: t.Dir, target: target, want: map[string]entry{}, brought: map[string][]entry{}, own: map[string]bool{}, fates: map[string]dirAction{}}
-	p.digests = t.Digests
+	p := &plan{dir: t.Dir, target: target, digests: t.Digests, own: map[string]bool{}, fates: map[string]dirAction{}}
+	p.want, p.brought = make(map[string]entry, len(target.Entries)), make(map[string][]entry, len(target.Entries))
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
 	for _, name := range known.Own {
 		p.own[name] = true
@@ -81,13 +83,17 @@ func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*pla
 		p.data.replaced[e.Path] = true
 	}
 	p.names = p.changed(known)
+	return p, nil
+}
+
+func (p *plan) decideAll() error {
 	p.lookAhead(p.names)
 	for _, name := range p.names {
 		if err := p.decide(name); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return p, nil
+	return nil
 }
 
 // learn may believe the directory's copy of a manifest: a false one only lets the Install replace
@@ -160,7 +166,7 @@ func (p *plan) changed(known state) []string {
 		}
 	}
 	for name, e := range p.want {
-		if known.First || len(p.brought[name]) < len(known.releases) || p.differs(e) || isDue(name) {
+		if known.First || len(p.brought[name]) < len(known.releases) || p.differs(e) || len(due) > 0 && isDue(name) {
 			add(name)
 		}
 	}

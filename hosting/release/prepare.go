@@ -21,22 +21,24 @@ const (
 	manyBytes   = 16 << 20
 )
 
-// NeedsPreparation reports whether Prepare has anything to do.
+// NeedsPreparation reports whether Prepare may have anything to do. It only compares the manifests.
 func (t *Tree) NeedsPreparation(sum string) (bool, error) {
 	if _, err := t.Dir.Lstat(nextDir); err == nil {
 		return true, nil
 	}
-	p, _, err := t.plan(sum, nil)
-	return err == nil && p.isMuch(), err
+	p, _, err := t.compareWith(sum, nil)
+	return err == nil && p.isMuch(p.names), err
 }
 
-func (p *plan) isMuch() bool {
+func (p *plan) isMuch(names []string) bool {
 	var size int64
-	for _, e := range p.puts {
-		size += e.Size
+	for _, name := range names {
+		size += p.want[name].Size
 	}
-	return len(p.puts)+len(p.removes) >= manyEntries || size >= manyBytes
+	return len(names) >= manyEntries || size >= manyBytes
 }
+
+func (p *plan) touched() []string { return append(pathsOf(p.puts), p.removes...) }
 
 // Prepare reads and copies for the next Install of a release, and deletes what was prepared before.
 // It may run beside the application, and beside any Install.
@@ -48,7 +50,7 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 		return err
 	}
 	p, _, err := t.plan(sum, nil)
-	if err != nil || !p.isMuch() {
+	if err != nil || !p.isMuch(p.touched()) {
 		return err
 	}
 	err = t.Dir.Mkdir(nextDir, 0o700) // not earlier: the application may clean its tree meanwhile
@@ -66,7 +68,7 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 func (t *Tree) stageNoted(ctx context.Context, dir string, p *plan, sum string) error {
 	n := notesOf(p.puts)
 	n.Release, n.Returned, n.Old = sum, p.returned, map[string]content{}
-	for _, name := range append(pathsOf(p.puts), p.removes...) {
+	for _, name := range p.touched() {
 		if old := t.Digests.load(name); old.Sum != "" {
 			n.Old[name] = old
 		}

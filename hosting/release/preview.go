@@ -43,6 +43,9 @@ func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
 	}
 	_, sum := target.Encode()
 	p, err := t.newPlan(known, sum, target)
+	if err == nil {
+		err = p.decideAll()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -31,9 +31,6 @@ func topmost(puts []entry) []string {
 	return slices.DeleteFunc(pathsOf(puts), func(name string) bool { return all[path.Dir(name)] })
 }
 
-// within returns a Tree that makes its files in another directory.
-func (t *Tree) within(dir *os.Root) *Tree { return &Tree{Dir: dir, Store: t.Store, UID: t.UID} }
-
 // stage makes dir, and returns once the entries are durable in it. So is the work of finish, which
 // may be nil.
 func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry, finish func(staging *os.Root) error) error {
@@ -47,6 +44,11 @@ func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry,
 	defer staging.Close()
 	byPlace := map[string]entry{}
 	var dirs, files []string
+	for _, shelf := range n.Shelves {
+		if _, known := byPlace[shelf]; !known {
+			byPlace[shelf], dirs = entry{Mode: 0o700}, append(dirs, shelf)
+		}
+	}
 	for _, e := range entries {
 		at := n.place(e.Path)
 		byPlace[at] = e
@@ -58,7 +60,7 @@ func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry,
 	}
 	return Durably(t.Dir, func() error {
 		for _, places := range append(byDepth(dirs), files) {
-			err := forEach(ctx, runsOf(places), func(run []string) error { return t.stageRun(ctx, staging, run, byPlace) })
+			err := t.changeRuns(ctx, places, func(run []string) error { return t.stageRun(ctx, staging, run, byPlace) })
 			if err != nil {
 				return err
 			}
@@ -71,14 +73,13 @@ func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry,
 }
 
 func (t *Tree) stageRun(ctx context.Context, staging *os.Root, run []string, byPlace map[string]entry) error {
-	parent, err := openDir(staging, path.Dir(run[0]))
+	parent, err := holdDir(staging, path.Dir(run[0]))
 	if err != nil {
 		return err
 	}
-	defer parent.Close()
-	inside := t.within(parent)
+	defer parent.close()
 	for _, at := range run {
-		if err := inside.make(ctx, byPlace[at], path.Base(at)); err != nil {
+		if err := t.make(ctx, byPlace[at], parent, path.Base(at)); err != nil {
 			return err
 		}
 	}
@@ -112,18 +113,18 @@ func (t *Tree) openClosed(name string) (*os.Root, error) {
 }
 
 // link gives the symlink to the application, since the gateway trusts those of root.
-func (t *Tree) link(target, name string) error {
-	if err := t.Dir.Symlink(target, name); err != nil || t.UID == 0 {
+func (t *Tree) link(in heldDir, target, name string) error {
+	if err := in.symlink(target, name); err != nil || t.UID == 0 {
 		return err
 	}
-	return t.Dir.Lchown(name, int(t.UID), int(t.UID))
+	return in.lchown(name, int(t.UID))
 }
 
-func (t *Tree) mkdir(name string, mode fs.FileMode) error {
-	if err := t.Dir.Mkdir(name, mode); err != nil {
+func (t *Tree) mkdir(in heldDir, name string, mode fs.FileMode) error {
+	if err := in.mkdir(name, mode); err != nil {
 		return err
 	}
-	d, err := t.Dir.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	d, err := in.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if err != nil {
 		return err
 	}
@@ -142,32 +143,32 @@ func (t *Tree) give(f *os.File, mode fs.FileMode) error {
 	return f.Chmod(mode) // whatever the umask
 }
 
-func (t *Tree) create(name string, mode fs.FileMode, fill func(*os.File) error) error {
-	f, err := t.Dir.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+func (t *Tree) create(in heldDir, name string, mode fs.FileMode, fill func(*os.File) error) error {
+	f, err := in.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
 	return errors.Join(t.give(f, mode), fill(f), f.Close())
 }
 
-func (t *Tree) make(ctx context.Context, e entry, to string) error {
+func (t *Tree) make(ctx context.Context, e entry, in heldDir, to string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if e.IsDir() {
-		return t.mkdir(to, e.Mode)
+		return t.mkdir(in, to, e.Mode)
 	}
 	if e.Target != "" {
-		return t.link(e.Target, to)
+		return t.link(in, e.Target, to)
 	}
 	from, err := t.Store.Open(e.Sum)
 	if err != nil {
 		return fmt.Errorf("the release lacks %s; deploy again: %w", e.Path, err)
 	}
 	defer from.Close()
-	return t.create(to, e.Mode, func(f *os.File) error {
+	return t.create(in, to, e.Mode, func(f *os.File) error {
 		if e.Size <= largeFile { // a clone would cost a round trip
-			return verify(e, io.TeeReader(from, f))
+			return verify(e, io.TeeReader(io.LimitReader(from, e.Size), f))
 		}
 		size, err := io.Copy(f, from)
 		if err == nil && size != e.Size {

@@ -6,12 +6,15 @@ package release
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -26,6 +29,8 @@ const (
 	stagingDir = ".release.new"
 	// maxState bounds what is read of a file that the application could replace.
 	maxState = 4 * manifest.MaxManifestBytes
+	// stateBuffer spares the scanner many small reads, each of which is a request.
+	stateBuffer = 1 << 20
 )
 
 // Installed returns the sum of the release that a directory has whole, or "".
@@ -46,7 +51,7 @@ func Installed(dir *os.Root) (string, error) {
 }
 
 // openRegular waits for no FIFO that the application has put in a file's place.
-func openRegular(dir *os.Root, name string) (*os.File, error) {
+func openRegular(dir directory, name string) (*os.File, error) {
 	f, err := dir.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
@@ -64,6 +69,7 @@ func openRegular(dir *os.Root, name string) (*os.File, error) {
 // state tells the files of releases from the application's.
 type state struct {
 	releases map[string]*manifest.Manifest // by their sums
+	texts    map[string][]byte             // of those
 	isCutOff bool                          // an Install has begun to change the directory, and has not ended
 	paths
 }
@@ -78,10 +84,14 @@ type paths struct {
 	Bringing []string `json:"bringing,omitempty"`
 }
 
+func newState() state {
+	return state{releases: map[string]*manifest.Manifest{}, texts: map[string][]byte{}}
+}
+
 // readState skips what is damaged. Files that no manifest explains count as the application's, so
 // that loses nothing.
 func (t *Tree) readState() (state, error) {
-	known := state{releases: map[string]*manifest.Manifest{}}
+	known := newState()
 	f, err := openRegular(t.Dir, StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		known.First = true
@@ -92,13 +102,12 @@ func (t *Tree) readState() (state, error) {
 	}
 	defer f.Close()
 	lines := bufio.NewScanner(io.LimitReader(f, maxState))
-	lines.Buffer(nil, maxState+1)
+	lines.Buffer(make([]byte, stateBuffer), maxState+1)
 	for lines.Scan() {
 		known.isCutOff = known.isCutOff || len(lines.Bytes()) == 0
-		m := &manifest.Manifest{}
-		if json.Unmarshal(lines.Bytes(), m) == nil && len(m.Entries) > 0 && m.Check() == nil {
-			_, sum := m.Encode()
-			known.releases[sum] = m
+		if m, err := t.Store.Decoded.decode(lines.Bytes()); err == nil && len(m.Entries) > 0 {
+			sum := sumOf(lines.Bytes())
+			known.releases[sum], known.texts[sum] = m, bytes.Clone(lines.Bytes())
 			continue
 		}
 		_ = json.Unmarshal(lines.Bytes(), &known.paths) // the first line is no JSON
@@ -108,24 +117,23 @@ func (t *Tree) readState() (state, error) {
 	return known, lines.Err()
 }
 
-func (t *Tree) writeState(installed string, known state) error {
-	text := []byte(installed + "\n")
-	for _, m := range known.releases {
-		line, _ := m.Encode()
-		text = append(text, line...)
-		text = append(text, '\n')
+func (t *Tree) writeState(installed string, texts map[string][]byte, own paths) error {
+	last, _ := json.Marshal(own) // strings cannot fail
+	lines := append(slices.AppendSeq([][]byte{[]byte(installed)}, maps.Values(texts)), last, nil)
+	staging, err := holdDir(t.Dir, stagingDir)
+	if err != nil {
+		return err
 	}
-	line, _ := json.Marshal(known.paths) // strings cannot fail
-	text = fmt.Appendf(text, "%s\n", line)
+	defer staging.close()
 	return Durably(t.Dir, func() error {
-		const next = stagingDir + "/state"
-		err := t.create(next, 0o644, func(f *os.File) error {
-			_, err := f.Write(text)
+		const next = "state"
+		err := t.create(staging, next, 0o644, func(f *os.File) error {
+			_, err := f.Write(bytes.Join(lines, []byte("\n")))
 			return errors.Join(err, f.Sync())
 		})
 		if err != nil {
 			return err
 		}
-		return t.Dir.Rename(next, StateFile)
+		return t.Dir.Rename(stagingDir+"/"+next, StateFile)
 	})
 }

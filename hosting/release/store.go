@@ -3,7 +3,6 @@ package release
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,24 +17,10 @@ const largeFile = 1 << 20
 
 // Store has each content once, named by its sum. Manifests are such files too. A small file is
 // known to be whole only if a release names it.
-type Store struct{ *os.Root }
-
-// Manifest returns the manifest with a sum.
-func (s Store) Manifest(sum string) (*manifest.Manifest, error) {
-	f, err := s.Open(sum)
-	if err != nil {
-		return nil, fmt.Errorf("the list of a release's files is missing; deploy again: %w", err)
-	}
-	defer f.Close()
-	m := &manifest.Manifest{}
-	err = json.NewDecoder(io.LimitReader(f, manifest.MaxManifestBytes)).Decode(m)
-	if err == nil {
-		err = m.Check()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the list of a release's files is damaged; deploy again: %w", err)
-	}
-	return m, nil
+type Store struct {
+	*os.Root
+	// Decoded may be shared with other Stores. It may be nil.
+	Decoded *Decoded
 }
 
 // HasLarge reports whether an earlier deploy has left a large file, even one that was cut off.

@@ -14,8 +14,6 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/honeyant/honeyant/api/door"
 )
 
 // swap carries a plan out whose files are staged.
@@ -26,12 +24,12 @@ func (t *Tree) swap(ctx context.Context, p *plan, n *notes) error {
 	}
 	defer staging.Close()
 	for _, names := range slices.Backward(byDepth(p.removes)) {
-		if err := forEach(ctx, runsOf(names), func(run []string) error { return t.remove(p, run) }); err != nil {
+		if err := t.changeRuns(ctx, names, func(run []string) error { return t.remove(p, run) }); err != nil {
 			return err
 		}
 	}
 	var mu sync.Mutex
-	err = forEach(ctx, runsOf(topmost(p.puts)), func(run []string) error {
+	err = t.changeRuns(ctx, topmost(p.puts), func(run []string) error {
 		taken, beyond, err := t.move(p, staging, n, run)
 		mu.Lock() // also for the detours
 		defer mu.Unlock()
@@ -48,51 +46,43 @@ func (t *Tree) swap(ctx context.Context, p *plan, n *notes) error {
 	return err
 }
 
-// remove needs a sync after it.
 func (t *Tree) remove(p *plan, run []string) error {
-	dir, err := openDir(t.Dir, path.Dir(run[0]))
+	dir, err := holdDir(t.Dir, path.Dir(run[0]))
 	if isAbsent(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	defer dir.Close()
-	self, err := dir.Open(".")
-	if err != nil {
-		return err
-	}
-	defer self.Close()
-	door.Batch(self, func() {
-		for i := 0; i < len(run) && err == nil; i++ {
-			var free bool
-			if free, err = t.mayReplace(p, dir, run[i]); free {
-				err = dir.Remove(path.Base(run[i]))
-			}
-			if errors.Is(err, syscall.ENOTEMPTY) || errors.Is(err, fs.ErrNotExist) {
-				err = nil
-			}
+	defer dir.close()
+	for _, name := range run {
+		free, err := t.mayReplace(p, dir, name)
+		if free {
+			err = dir.remove(path.Base(name))
 		}
-	})
-	return err
+		if err != nil && !errors.Is(err, syscall.ENOTEMPTY) && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
 }
 
 // move renames a run into place. It returns the paths at which the application has something, and
 // those that lie behind a border.
 func (t *Tree) move(p *plan, staging *os.Root, n *notes, run []string) (taken, beyond []string, _ error) {
-	dir, err := openDir(t.Dir, path.Dir(run[0]))
+	dir, err := holdDir(t.Dir, path.Dir(run[0]))
 	if errors.Is(err, syscall.ENOTDIR) {
 		return run, nil, nil
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	defer dir.Close()
-	dirs, err := openPair(staging, path.Dir(n.place(run[0])), dir, ".")
+	defer dir.close()
+	from, err := holdDir(staging, path.Dir(n.place(run[0])))
 	if err != nil {
 		return nil, nil, err
 	}
-	defer dirs.close()
+	defer from.close()
 	for _, name := range run {
 		var flags uint
 		if p.want[name].IsDir() { // it would replace an empty one
@@ -100,7 +90,7 @@ func (t *Tree) move(p *plan, staging *os.Root, n *notes, run []string) (taken, b
 		}
 		free, err := t.mayReplace(p, dir, name)
 		if free {
-			err = dirs.rename(path.Base(n.place(name)), path.Base(name), flags)
+			err = dir.bring(from, path.Base(n.place(name)), path.Base(name), flags)
 		}
 		switch {
 		case errors.Is(err, syscall.EXDEV):
@@ -115,7 +105,7 @@ func (t *Tree) move(p *plan, staging *os.Root, n *notes, run []string) (taken, b
 }
 
 // mayReplace takes the open directory of the path.
-func (t *Tree) mayReplace(p *plan, dir *os.Root, name string) (bool, error) {
+func (t *Tree) mayReplace(p *plan, dir heldDir, name string) (bool, error) {
 	if t.step != nil {
 		if err := t.step(); err != nil {
 			return false, err

@@ -16,7 +16,7 @@ import (
 const (
 	// beginDeadline is how long a request waits for a machine to begin.
 	beginDeadline = 10 * time.Second
-	// nextPace is the time between two looks at a request.
+	// nextPace is the longest time between two looks at a request.
 	nextPace = 500 * time.Millisecond
 )
 
@@ -53,7 +53,7 @@ func askToPrepare(ctx context.Context, s *Service, wanted spec.Preparation) erro
 		if moved || !r.Next.Began && time.Since(asked) > beginDeadline || time.Since(asked) > imageDeadline {
 			return nil
 		}
-		if err := wait.For(ctx, nextPace); err != nil {
+		if err := wait.For(ctx, min(nextPace/10+time.Since(asked)/40, nextPace)); err != nil {
 			return err
 		}
 	}

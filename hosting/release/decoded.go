@@ -1,0 +1,131 @@
+// This file reads manifests. One of 30,000 files takes a tenth of a second to decode, and a deploy
+// needs the same two again and again.
+
+package release
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"reflect"
+	"sync"
+
+	"github.com/honeyant/honeyant/api/manifest"
+)
+
+// Decoded remembers the last two manifests by their texts. A nil one remembers nothing. It is safe
+// for concurrent use.
+type Decoded struct {
+	mu   sync.Mutex
+	last [2]decodedText // the latest first
+}
+
+type decodedText struct {
+	sum string
+	m   *manifest.Manifest
+}
+
+func sumOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
+
+// decode returns a checked manifest, which the caller may change.
+func (d *Decoded) decode(text []byte) (*manifest.Manifest, error) {
+	if d == nil {
+		return decode(text)
+	}
+	sum := sumOf(text)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch sum {
+	case d.last[0].sum:
+	case d.last[1].sum:
+		d.last[0], d.last[1] = d.last[1], d.last[0]
+	default:
+		m, err := decode(text)
+		if err != nil || len(m.Entries) == 0 { // such as the last line of a StateFile
+			return m, err
+		}
+		d.last[0], d.last[1] = decodedText{sum, m}, d.last[0]
+	}
+	return clone(*d.last[0].m), nil
+}
+
+// clone copies each of a manifest's lists.
+func clone(m manifest.Manifest) *manifest.Manifest {
+	for _, field := range reflect.ValueOf(&m).Elem().Fields() {
+		if field.Kind() == reflect.Slice {
+			field.Set(reflect.AppendSlice(reflect.Zero(field.Type()), field))
+		}
+	}
+	return &m
+}
+
+func decode(text []byte) (*manifest.Manifest, error) {
+	m := &manifest.Manifest{}
+	if err := json.Unmarshal(text, m); err != nil {
+		return nil, err
+	}
+	return m, m.Check()
+}
+
+// Manifest returns the manifest with a sum.
+func (s Store) Manifest(sum string) (*manifest.Manifest, error) {
+	m, _, err := s.manifestWithText(sum)
+	return m, err
+}
+
+func (s Store) manifestWithText(sum string) (*manifest.Manifest, []byte, error) {
+	text, err := s.manifestText(sum)
+	if err != nil {
+		return nil, nil, err
+	}
+	m, err := s.Decoded.decode(text)
+	if err != nil {
+		return nil, nil, damagedList(err)
+	}
+	return m, text, nil
+}
+
+func damagedList(err error) error {
+	return fmt.Errorf("the list of a release's files is damaged; deploy again: %w", err)
+}
+
+func (s Store) manifestText(sum string) ([]byte, error) {
+	f, err := s.Open(sum)
+	if err != nil {
+		return nil, fmt.Errorf("the list of a release's files is missing; deploy again: %w", err)
+	}
+	defer f.Close()
+	var text bytes.Buffer
+	if info, err := f.Stat(); err == nil { // else the buffer grows by itself
+		text.Grow(int(min(info.Size(), manifest.MaxManifestBytes)) + bytes.MinRead)
+	}
+	if _, err := text.ReadFrom(io.LimitReader(f, manifest.MaxManifestBytes)); err != nil {
+		return nil, damagedList(err)
+	}
+	return text.Bytes(), nil
+}
+
+// NoteSums adds the contents that a manifest names to a set. It decodes nothing: a text with that
+// sum is as Encode has made it, and a quote within a path is escaped there.
+func (s Store) NoteSums(sum string, sums map[string]bool) error {
+	text, err := s.manifestText(sum)
+	if err != nil {
+		return err
+	}
+	if found := sumOf(text); found != sum {
+		return damagedList(fmt.Errorf("%s has the sum %s", sum, found))
+	}
+	for {
+		_, rest, found := bytes.Cut(text, []byte(`,"sum":"`))
+		if !found {
+			return nil
+		}
+		var content []byte
+		content, text, _ = bytes.Cut(rest, []byte(`"`))
+		if !sums[string(content)] {
+			sums[string(content)] = true
+		}
+	}
+}
