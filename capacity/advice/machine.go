@@ -26,6 +26,19 @@ type Figure struct {
 	Note   string  `json:"note,omitempty"` // which measurement, or why this assumption
 }
 
+// disturbedNote ends the Note of a figure that was measured on a busy machine.
+const disturbedNote = ", disturbed"
+
+// IsDisturbed reports whether other load may have made the figure worse.
+func (f Figure) IsDisturbed() bool { return strings.HasSuffix(f.Note, disturbedNote) }
+
+func measured(value float64, note string, disturbed bool) Figure {
+	if disturbed {
+		note += disturbedNote
+	}
+	return Figure{value, Measured, note}
+}
+
 // Machine is what the models know of one machine. Rates are in 10^6 bytes per second.
 type Machine struct {
 	Name      string `json:"name"`
@@ -133,24 +146,27 @@ func fromHistory(table *Table, name string, own, all []*bench.Run) Machine {
 	set := func(f *Figure, scale float64, names ...string) {
 		for _, n := range names {
 			if r := newest(own, n); r != nil && r.Median > 0 {
-				*f = Figure{r.Median * scale, Measured, n}
+				*f = measured(r.Median*scale, n, r.Tainted)
 				return
 			}
 		}
 	}
 	set(&m.DiskWrite, 1, "disk.write.seq")
 	m.DiskRead = Figure{m.DiskWrite.Value, m.DiskWrite.Origin, "as writing"}
+	if m.DiskWrite.IsDisturbed() {
+		m.DiskRead.Note += disturbedNote
+	}
 	set(&m.DiskRead, 1, "disk.read.seq")
 	set(&m.Fsync, 1, "disk.fsync")
 	set(&m.Speed, 1.0/ReferenceScore, "cpu.score.1")
-	if v, n := medianOverPairs(all, m, "net.tcp.8", "net.tcp.1", "net.tls.8", "net.tls.1", "ssh.system.aes128gcm"); n != "" {
-		m.Net = Figure{v, Measured, n}
+	if f, found := medianOverPairs(all, m, "net.tcp.8", "net.tcp.1", "net.tls.8", "net.tls.1", "ssh.system.aes128gcm"); found {
+		m.Net = f
 	}
-	if v, n := medianOverPairs(all, m, "net.rtt"); n != "" {
-		m.RTT = Figure{v, Measured, n}
+	if f, found := medianOverPairs(all, m, "net.rtt"); found {
+		m.RTT = f
 	}
 	if r := newest(own, "burst.cpu"); r != nil && r.Median > 0 {
-		m.Baseline = Figure{min(1, r.Median/100), Measured, "burst.cpu"}
+		m.Baseline = measured(min(1, r.Median/100), "burst.cpu", r.Tainted)
 	}
 	return m
 }
@@ -183,26 +199,27 @@ func newest(runs []*bench.Run, name string) *bench.Result {
 
 // medianOverPairs returns the median over the ways from and to a machine, of the first of the
 // measurements that exists; a way measured often counts by its newest figure.
-func medianOverPairs(runs []*bench.Run, m Machine, names ...string) (value float64, name string) {
+func medianOverPairs(runs []*bench.Run, m Machine, names ...string) (_ Figure, found bool) {
 	for _, n := range names {
-		ways := map[string]float64{}
+		ways := map[string]*bench.Result{}
 		for _, run := range runs { // by time: the newest stays
 			for i := range run.Results {
 				r := &run.Results[i]
 				if r.Name == n && r.Peer != nil && m.isEnd(r.Peer) && r.Median > 0 {
-					ways[r.Key()] = r.Median
+					ways[r.Key()] = r
 				}
 			}
 		}
 		if len(ways) > 0 {
 			var values []float64
-			for _, v := range ways {
-				values = append(values, v)
+			disturbed := false
+			for _, r := range ways {
+				values, disturbed = append(values, r.Median), disturbed || r.Tainted
 			}
-			return bench.Median(values), n
+			return measured(bench.Median(values), n, disturbed), true
 		}
 	}
-	return 0, ""
+	return Figure{}, false
 }
 
 // isEnd reports whether a way begins or ends at the machine, which may go by its host's name or by

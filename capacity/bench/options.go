@@ -66,6 +66,7 @@ func (o Options) withDefaults() Options {
 	if len(o.Groups) == 0 {
 		o.Groups = DefaultGroups()
 	}
+	o.Only = withParts(o.Only)
 	o.Profile = cmp.Or(o.Profile, Quick)
 	o.Dir = cmp.Or(o.Dir, ".")
 	o.BurstFor = cmp.Or(o.BurstFor, 15*time.Minute)
@@ -74,6 +75,25 @@ func (o Options) withDefaults() Options {
 		o.Progress = func(Event) {}
 	}
 	return o
+}
+
+// madeOf has the figures that follow from other measurements.
+var madeOf = map[string][]string{
+	"cpu.score.1":   {"cpu.sort.1", "cpu.json.1", "cpu.float.1", "cpu.regexp.1"},
+	"cpu.score.all": {"cpu.sort.all", "cpu.json.all", "cpu.float.all", "cpu.regexp.all"},
+	"cpu.steal":     {"cpu.sort.all"}, // an idle machine has nothing to steal
+}
+
+func withParts(names []string) []string {
+	all := slices.Clone(names)
+	for _, name := range names {
+		for _, part := range madeOf[name] {
+			if !slices.Contains(all, part) {
+				all = append(all, part)
+			}
+		}
+	}
+	return all
 }
 
 // minBurst is the shortest time in which a plateau can be told from a dip.

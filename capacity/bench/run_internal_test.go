@@ -396,3 +396,13 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestAScoreAloneMeasuresItsParts(t *testing.T) {
+	p, err := MakePlan(t.Context(), Options{Groups: []string{"cpu"}, Only: []string{"cpu.score.1"}, hurry: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if run, err := Execute(t.Context(), p); err != nil || run.Find("cpu.score.1") == nil {
+		t.Errorf("%v, results %+v", err, run.Results)
+	}
+}

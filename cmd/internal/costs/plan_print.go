@@ -36,6 +36,7 @@ func showFleet(w io.Writer, fleet []advice.Machine) {
 	if len(fleet) == 0 || len(fleet) > 12 {
 		return
 	}
+	legend := "? assumed, not measured"
 	mark := func(f advice.Figure) string {
 		text := fmt.Sprintf("%.3g", f.Value)
 		if f.Value >= 1000 {
@@ -43,6 +44,9 @@ func showFleet(w io.Writer, fleet []advice.Machine) {
 		}
 		if f.Origin == advice.Assumed {
 			text += "?"
+		}
+		if f.IsDisturbed() {
+			text, legend = text+"*", "? assumed, not measured; * the machine was not idle, so measure again"
 		}
 		return text
 	}
@@ -55,7 +59,7 @@ func showFleet(w io.Writer, fleet []advice.Machine) {
 		rows = append(rows, []string{m.Name, m.Offer, mark(m.DiskGB), mark(m.Net), mark(m.DiskWrite), mark(m.DiskRead), mark(m.Fsync), mark(m.RTT), mark(m.Speed), price})
 	}
 	command.PrintWideTable(w, []string{"machine", "plan", "GB", "net MB/s", "write MB/s", "read MB/s", "fsync ms", "rtt ms", "cpu", "a month"}, rows, "rtt ms", "fsync ms", "cpu", "read MB/s", "net MB/s")
-	fmt.Fprintln(w, "? assumed, not measured")
+	fmt.Fprintln(w, legend)
 }
 
 func (p *Plan) showWays(w io.Writer, ways []*advice.Outcome, r advice.Recommendation) {

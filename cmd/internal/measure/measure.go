@@ -179,6 +179,10 @@ func (b *Bench) show(runs []*bench.Run, kept error) error {
 	if len(runs) == 1 && len(runs[0].Results) == 0 && len(runs[0].Skipped) > 0 && !b.Console.JSON {
 		return nothingMeasured(runs[0])
 	}
+	hasOutcome := func(run *bench.Run) bool { return len(run.Results)+len(run.Skipped) > 0 || run.Stopped != "" }
+	if len(b.Options.Only) > 0 && !slices.ContainsFunc(runs, hasOutcome) {
+		return fmt.Errorf("nothing was measured: this run cannot measure %s. For figures between machines, use --all-pairs without --only", strings.Join(b.Options.Only, ", "))
+	}
 	if err := b.print(runs); err != nil {
 		return err
 	}
