@@ -61,6 +61,7 @@ func (a *Application) choosePaths(r *source.Request) (err error) {
 	}
 	a.offered = without(r.Manifest.Entries, excluded)
 	picker{a}.leaveBehind(r)
+	noticeLinks(a)
 	maps.DeleteFunc(r.Compose, func(name string, _ []byte) bool { return a.left.Covers(name) || a.excluded.Covers(path.Clean(name)) })
 	return a.checkReadable(r.Checkout.Unreadable, excluded, a.exists)
 }

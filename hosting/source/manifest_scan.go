@@ -98,23 +98,6 @@ func dropIndexes(m *manifest.Manifest) {
 	m.Entries = slices.DeleteFunc(m.Entries, func(e manifest.Entry) bool { return indexes[e.Path] && e.Sum != "" })
 }
 
-// relativeTarget rewrites an absolute target inside the directory, which has another path in the
-// colony. Laravel makes such a link.
-func relativeTarget(dir, name, target string) string {
-	if !filepath.IsAbs(target) {
-		return target
-	}
-	top, _ := filepath.Abs(dir)             // else no target is inside it
-	actual, _ := filepath.EvalSymlinks(top) // the same
-	for _, top := range []string{top, actual} {
-		if inside, err := filepath.Rel(top, target); err == nil && filepath.IsLocal(inside) {
-			relative, _ := filepath.Rel(path.Dir(name), inside) // both begin at the top
-			return relative
-		}
-	}
-	return target
-}
-
 func describe(dir, name string, d fs.DirEntry) (e manifest.Entry, _ error) {
 	info, err := d.Info()
 	if err != nil {

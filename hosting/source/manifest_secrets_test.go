@@ -1,10 +1,7 @@
 package source
 
 import (
-	"errors"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -35,18 +32,4 @@ func TestUntrackedSecretsCountAsIgnored(t *testing.T) {
 	}
 	run("git init -q; git add .env.ci; git -c user.name=a -c user.email=a@test commit -qm first")
 	expect(".env.production a[1].env dump.sql id_rsa")
-}
-
-func TestAnAbsoluteLinkIntoTheProjectBecomesRelative(t *testing.T) {
-	dir := t.TempDir()
-	err := errors.Join(os.Mkdir(dir+"/public", 0o755), os.Symlink(dir+"/storage/app", dir+"/public/storage"), os.Symlink(dir+"-other/a", dir+"/out"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	m, _, err := Scan(t.Context(), dir)
-	for name, want := range map[string]string{"public/storage": filepath.Join("..", "storage", "app"), "out": dir + "-other/a"} {
-		if e, _ := m.Find(name); e.Target != want || err != nil {
-			t.Errorf("%s leads to %q, want %q: %v", name, e.Target, want, err)
-		}
-	}
 }
