@@ -23,12 +23,13 @@ const (
 	WorkerStatePrefix = registry.Locks + "workers/"
 	// ManyCrashes in a row are a problem.
 	ManyCrashes = 3
+	// ShortRun is the least time between the starts of a worker that ends with 0, as some do after
+	// each batch.
+	ShortRun = 10 * time.Second
 
 	// workerLabel tells a worker from a job in the name of a unit.
 	workerLabel = "worker."
-	// A worker may end by itself after shortRun, as some do to limit their life. A failure is
-	// a crash up to steadyRun, and begins a new row after that.
-	shortRun  = 10 * time.Second
+	// A failure after steadyRun begins a new row of crashes.
 	steadyRun = time.Minute
 	// The pause before a start doubles with each crash, up to longestPause.
 	longestPause = 30 * time.Second
@@ -37,11 +38,14 @@ const (
 // plainLine matches a command line to which a shell would do nothing but split it.
 var plainLine = lazyregexp.New(`^[\w./-]+( +[\w./:,=@%+-]+)*$`)
 
+// shellWords begin a plain line, but name no program.
+var shellWords = []string{"exec", "source", ".", "eval", "command"}
+
 // LineCommand returns the command that runs a line. A plain one gets no shell, since sh drops
 // variables with a dot in their name.
 func LineCommand(line string) []string {
 	words := strings.Fields(line)
-	if plainLine.MatchString(line) && words[0] != "exec" {
+	if plainLine.MatchString(line) && !slices.Contains(shellWords, words[0]) {
 		return words
 	}
 	return []string{"sh", "-c", line}
@@ -80,11 +84,15 @@ func (r *ReleaseRecord) Workers() (all []Job) {
 
 // NextStart returns when a worker that does not run may start with a release.
 func (s *JobState) NextStart(r Release, now time.Time) time.Time {
-	ended := s.Last().Ended
-	if s.Release != r || s.Crashes == 0 || ended.After(now) { // that was another leader's clock
-		return now
+	last := s.Last()
+	switch {
+	case s.Release != r || last.Ended.After(now) || last.Began.After(now): // that was another leader's clock
+	case s.Crashes > 0:
+		return last.Ended.Add(wait.Nth(s.Crashes-1, time.Second, longestPause))
+	case last.Result == RunOK && now.Sub(last.Began) < ShortRun:
+		return last.Began.Add(ShortRun)
 	}
-	return ended.Add(wait.Nth(s.Crashes-1, time.Second, longestPause))
+	return now
 }
 
 // ClaimWorker begins a worker's run.
@@ -98,10 +106,10 @@ func (s *JobState) ClaimWorker(run JobRun, r Release) {
 // CountCrash follows the End of a run that the worker itself has ended.
 func (s *JobState) CountCrash() {
 	last := s.Last()
-	switch ran := last.Ended.Sub(last.Began); {
-	case last.Result == RunOK && ran >= shortRun:
+	switch {
+	case last.Result == RunOK:
 		s.Crashes = 0
-	case ran >= steadyRun:
+	case last.Ended.Sub(last.Began) >= steadyRun:
 		s.Crashes = 1
 	default:
 		s.Crashes++
@@ -145,7 +153,7 @@ func JudgeWorker(id JobID, state registry.Entry, live Release, now time.Time) Wo
 		return w
 	}
 	last := s.Last()
-	restarts := last.Result == RunOK && s.Crashes == 0 && now.Sub(last.Ended) < shortRun
+	restarts := last.Result == RunOK && s.Crashes == 0 && now.Sub(last.Ended) < 2*ShortRun
 	if s.Running != nil || restarts {
 		w.State = WorkerRunning
 	}

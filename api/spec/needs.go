@@ -4,7 +4,9 @@
 package spec
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 )
 
 // The needs that are not named after a database recipe or an interpreter.
@@ -12,6 +14,8 @@ const (
 	NeedPHP       = "php"        // PHP-FPM, for the pools that the colony starts
 	NeedSharedPHP = "shared-php" // the distribution's own PHP-FPM, running
 	NeedCompose   = "compose"
+	NeedPip       = "pip"
+	NeedVenv      = "venv" // for python3 -m venv
 )
 
 // Interpreters are the first words of a command that a package of the distribution provides.
@@ -27,8 +31,10 @@ func AppNeeds(kind AppKind, command []string, recipe string) (needs []string) {
 		needs = append(needs, NeedPHP)
 	case kind == ComposeApp:
 		needs = append(needs, NeedCompose)
-	case len(command) > 0 && slices.Contains(Interpreters, command[0]):
-		needs = append(needs, command[0])
+	case len(command) == 3 && command[0] == "sh" && command[1] == "-c":
+		needs = LineNeeds(command[2])
+	default:
+		needs = commandNeeds(command)
 	}
 	if recipe != "" {
 		needs = append(needs, recipe)
@@ -37,4 +43,35 @@ func AppNeeds(kind AppKind, command []string, recipe string) (needs []string) {
 		needs = append(needs, PHPDriver(recipe))
 	}
 	return needs
+}
+
+// LineNeeds returns the needs of the commands in some lines for a shell. It knows no quotes.
+func LineNeeds(lines ...string) (needs []string) {
+	isSeparator := func(c rune) bool { return strings.ContainsRune(";&|()\n", c) }
+	for command := range strings.FieldsFuncSeq(strings.Join(lines, "\n"), isSeparator) {
+		words := strings.Fields(command)
+		for len(words) > 0 && (words[0] == "exec" || words[0] == "env" || strings.Contains(words[0], "=")) {
+			words = words[1:]
+		}
+		needs = append(needs, commandNeeds(words)...)
+	}
+	slices.Sort(needs)
+	return slices.Compact(needs)
+}
+
+func commandNeeds(words []string) []string {
+	if len(words) == 0 {
+		return nil
+	}
+	switch program := cmp.Or(StandIns[words[0]], words[0]); {
+	case program == "python3" && len(words) > 2 && words[1] == "-m" && (words[2] == NeedPip || words[2] == NeedVenv):
+		return []string{program, words[2]}
+	case program == "pip3":
+		return []string{NeedPip}
+	case program == "npx":
+		return []string{"npm"}
+	case slices.Contains(Interpreters, program):
+		return []string{program}
+	}
+	return nil
 }

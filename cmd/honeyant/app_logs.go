@@ -28,18 +28,21 @@ import (
 func appLogs(o *options) *cobra.Command {
 	var follow bool
 	var lines int
-	var since string
+	var since, until string
 	c := &cobra.Command{
 		Use: "logs NAME|DIR", Short: "Show the log of an application or a service, from all machines", Args: cobra.ExactArgs(1),
 		Long:    "Reads the journal of each machine, and sorts the lines by time. DIR is the directory of a service. See: honeyant help logs",
-		Example: "  honeyant app logs shop --follow\n  honeyant app logs shop --since 2h\n  honeyant app logs /srv/colony/db --lines 20",
+		Example: "  honeyant app logs shop --follow\n  honeyant app logs shop --since 2h --until 1h\n  honeyant app logs /srv/colony/db --lines 20",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lines < 0 || lines > remote.MostLines {
 				return command.Usagef("--lines takes 0 to %d", remote.MostLines)
 			}
-			from, err := logStart(since)
+			from, to, err := logSpan(since, until)
 			if err != nil {
 				return command.Usage(err)
+			}
+			if follow && until != "" {
+				return command.Usagef("--follow has no end; leave it or --until out")
 			}
 			if since != "" && !cmd.Flags().Changed("lines") {
 				lines = remote.MostLines
@@ -49,7 +52,7 @@ func appLogs(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			log, err := colony.Tail(ctx, target, lines, from)
+			log, err := colony.TailUntil(ctx, target, lines, from, to)
 			if err != nil {
 				return err
 			}
@@ -58,7 +61,7 @@ func appLogs(o *options) *cobra.Command {
 				show(line)
 			}
 			if since != "" && len(log.Lines) == remote.MostLines {
-				command.Printf(os.Stderr, "These are only the last %d lines. Each machine's journalctl has the others.\n", remote.MostLines)
+				command.Printf(os.Stderr, "These are only the last %d lines. For earlier ones, add --until %s\n", remote.MostLines, log.Lines[0].Time.Local().Format(time.RFC3339Nano))
 			}
 			for _, why := range log.Missing {
 				sayLinesMissing(why)
@@ -69,6 +72,8 @@ func appLogs(o *options) *cobra.Command {
 				colony.Follow(whileRead(ctx, syscall.Stdout), target, log, remote.Follower{Line: show, Lost: sayLinesMissing, Back: back})
 			case len(log.Lines) == 0 && len(log.Missing) > 0:
 				return command.Silent(command.Unreachable)
+			case len(log.Lines) == 0 && lines > 0 && until != "":
+				command.Printf(os.Stderr, "No machine has a line of %s from that time.\n", args[0])
 			case len(log.Lines) == 0 && lines > 0:
 				command.Printf(os.Stderr, "No machine has a line of %s.\n", args[0])
 			}
@@ -78,6 +83,7 @@ func appLogs(o *options) *cobra.Command {
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new lines, even if the application moves to another machine")
 	c.Flags().IntVarP(&lines, "lines", "n", 100, "begin with the last `N` lines")
 	c.Flags().StringVar(&since, "since", "", "begin at this `TIME`, such as 2h or '2027-01-05 14:30'")
+	c.Flags().StringVar(&until, "until", "", "end at this `TIME`, written as for --since")
 	return c
 }
 
@@ -118,8 +124,27 @@ func findTarget(ctx context.Context, colony registry.Client, typed string) (remo
 	return remote.Target{Path: at.path}, err
 }
 
-// logStart takes an age, or a time as the log prints it.
-func logStart(text string) (time.Time, error) {
+// logSpan reads --since and --until. An end that lies ahead is allowed, such as tomorrow's date.
+func logSpan(since, until string) (from, to time.Time, err error) {
+	from, err = logTime("--since", since)
+	if err != nil {
+		return from, to, err
+	}
+	to, err = logTime("--until", until)
+	switch {
+	case err != nil:
+	case from.After(time.Now()):
+		err = fmt.Errorf("--since %q lies ahead: it is now %s", since, time.Now().Format(time.DateTime+" MST"))
+	case until != "" && !to.After(time.Unix(0, 0)):
+		err = fmt.Errorf("--until %q lies before any log", until)
+	case until != "" && (!to.After(from) || until == since):
+		err = fmt.Errorf("--until %q must be later than --since %q", until, since)
+	}
+	return from, to, err
+}
+
+// logTime takes an age, or a time as the log prints it.
+func logTime(flag, text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -128,13 +153,9 @@ func logStart(text string) (time.Time, error) {
 		return time.Now().Add(-age), nil
 	}
 	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		at, err := time.ParseInLocation(layout, text, time.Local)
-		if err == nil && at.After(time.Now()) {
-			return at, fmt.Errorf("--since %q lies ahead: it is now %s", text, time.Now().Format(time.DateTime+" MST"))
-		}
-		if err == nil {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
 			return at, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("--since %q: write an age such as 30m or 2d, or a time such as '2027-01-05 14:30'", text)
+	return time.Time{}, fmt.Errorf("%s %q: write an age such as 30m or 2d, or a time such as '2027-01-05 14:30'", flag, text)
 }

@@ -5,8 +5,10 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,6 +16,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/provision/fleet"
 )
 
@@ -48,7 +51,25 @@ func (d *deployFlags) needs() []string {
 	case d.UseCompose, d.install, len(d.Sites) > 0 && len(d.Ways()) == 1:
 		kind = spec.ComposeApp
 	}
-	return spec.AppNeeds(kind, d.Command, d.Database)
+	needs := spec.AppNeeds(kind, d.Command, d.Database)
+	if kind == spec.ComposeApp || len(d.Compose) > 0 && len(d.Command) == 0 { // its lines run in containers
+		return needs
+	}
+	return append(needs, spec.LineNeeds(d.lines()...)...)
+}
+
+// lines returns those for a shell that the flags give, or the Procfile of what may be a first deploy.
+func (d *deployFlags) lines() []string {
+	lines := slices.Collect(maps.Values(d.Workers))
+	if d.Migrate != nil {
+		lines = append(lines, *d.Migrate)
+	}
+	isOther := d.PHP || len(d.Command) > 0 || d.Public != ""
+	if !isOther && (d.UseProcfile || d.install || len(d.Sites) > 0) {
+		p, _ := source.ParseProcfile(d.Checkout.Procfile) // the deploy explains a faulty one
+		lines = append(slices.AppendSeq(lines, maps.Values(p.Workers)), p.Web, p.Release)
+	}
+	return lines
 }
 
 // supply gives the machines the application's packages, if the person agrees.

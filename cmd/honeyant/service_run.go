@@ -163,15 +163,18 @@ func (o *options) runStored(ctx context.Context, data *supervisor.DataWatch, s *
 
 // storedCommand returns what the guard starts for a definition.
 func (f *runFlags) storedCommand(s *spec.Service) (none failover.GuardSpec, _ error) {
-	dir, args := f.one, s.Command
-	if s.Recipe != "" {
+	var args []string
+	dir := f.one
+	if s.Recipe == "" {
+		args = supervisor.StartCommand(dir, s)
+	} else {
 		sockets := "/run/" + s.Unit()
 		if err := errors.Join(os.MkdirAll(sockets, 0o755), os.Chown(sockets, int(s.UID), -1)); err != nil {
 			return none, err
 		}
 		args = []string{proc.Self.Program(), recipeCommand, s.Recipe, dir, strconv.Itoa(s.Port), sockets}
 	}
-	spec, err := f.check(supervisor.AbsoluteCommand(dir, args))
+	spec, err := f.check(args)
 	if err != nil {
 		return none, err
 	}

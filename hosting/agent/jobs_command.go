@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/remote"
 	"github.com/honeyant/honeyant/internal/private"
@@ -94,7 +95,11 @@ func (m *JobMachine) prepare(ctx context.Context, live spec.LiveApp, j *spec.Job
 	if live.Service != nil && compose.Parse(m.Mount+live.Service.Path, live.Service.Command) != nil {
 		mark = "HONEYANT_JOB=" + j.JobID.String()
 	}
-	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App, Worker: j.Worker}, Args: j.Command, Container: j.Container, Mark: mark})
+	args := j.Command
+	if j.Worker {
+		args = isolation.WithShell(args)
+	}
+	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App, Worker: j.Worker}, Args: args, Container: j.Container, Mark: mark})
 	if err != nil {
 		return nil, &spec.Problem{Text: honeyant.Plain(err)}
 	}

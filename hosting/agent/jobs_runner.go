@@ -232,6 +232,7 @@ func (r *JobRunner) execute(ctx context.Context, start StartJob, sent time.Time)
 	if err != nil {
 		return ending{result: spec.RunFailed, why: fmt.Sprintf("It could not start on %s: %.400s.", r.Machine, err)}
 	}
+	began := time.Now()
 	var cut ending // why it was stopped
 	stop := func(e ending) {
 		if cut == (ending{}) && e != (ending{}) {
@@ -244,6 +245,7 @@ func (r *JobRunner) execute(ctx context.Context, start StartJob, sent time.Time)
 	for {
 		select {
 		case out := <-p.Ended():
+			out.Forked = out.Forked && time.Since(began) < spec.ShortRun // else it has only left a helper
 			return r.outcome(out, cut)
 		case <-signalled:
 			signalled = nil
@@ -316,6 +318,8 @@ func (r *JobRunner) outcome(out failover.Outcome, cut ending) ending {
 		return ending{spec.RunFailed, out.Code, fmt.Sprintf("It could not run on %s: %.400s.", r.Machine, out.Error)}
 	case out.Code != 0:
 		return ending{spec.RunFailed, out.Code, fmt.Sprintf("It exited with code %d on %s.", out.Code, r.Machine)}
+	case out.Forked && r.Job.Worker:
+		return ending{result: spec.RunFailed, why: "It went into the background on " + r.Machine + ", but a worker must stay in the foreground."}
 	}
 	return ending{result: spec.RunOK}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/failover"
 )
 
 var theWorker = spec.JobID{App: "shop", Name: "mail", Worker: true}
@@ -189,4 +190,32 @@ func TestAWorkerThatCrashesIsRestartedAndShown(t *testing.T) {
 			t.Errorf("%d crashes", s.Crashes)
 		}
 	})
+}
+
+func TestAWorkerMayEndAfterEachBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newCrewWorld(t)
+		w.with(func() { w.length, w.code = time.Second, 0 })
+		live := w.goLive(2)
+		time.Sleep(5 * time.Second)
+		for range 300 {
+			time.Sleep(time.Second)
+			all, err := spec.ListWorkers(t.Context(), w.person, live, time.Now())
+			if err != nil || all[0].State != spec.WorkerRunning || all[0].Crashes != 0 {
+				t.Fatalf("%+v, %v", all, err)
+			}
+		}
+		w.with(func() {
+			if len(w.starts) < 25 || len(w.starts) > 31 {
+				t.Errorf("%d starts in five minutes", len(w.starts))
+			}
+		})
+	})
+}
+
+func TestAWorkerMustStayInTheForeground(t *testing.T) {
+	r := JobRunner{Job: theWorker}
+	if end := r.outcome(failover.Outcome{Forked: true}, ending{}); end.result != spec.RunFailed {
+		t.Errorf("%+v", end)
+	}
 }

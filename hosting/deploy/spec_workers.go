@@ -18,6 +18,9 @@ const (
 	maxWorkerLine = 400
 )
 
+// idleCommand is that of an application with only workers. Its service gives them their machine.
+var idleCommand = []string{"sleep", "infinity"}
+
 // usesProcfile reports whether that file says how the next release runs.
 func usesProcfile(before *spec.AppSpec, r *source.Request) bool {
 	return r.UseProcfile || before.Procfile && namedKind(r) == ""
@@ -43,14 +46,40 @@ func readProcfile(a *Application, before *spec.AppSpec, r *source.Request) error
 		return refusal("%s has no Procfile any more; bring it back, or give the command after --", r.Source)
 	case err != nil:
 		return refusal("Procfile: %w", err)
-	case p.Web == "":
-		return refusal("the Procfile has no line `web: COMMAND`; add one, or give the command after --")
 	case len(r.Workers) > 0, r.Migrate != nil:
 		return refusal("the Procfile names the workers and the migration; change it instead of giving --worker or --migrate")
 	}
+	dropOneOffs(a, p.Workers)
+	hasVisitors := len(before.Sites)+len(r.Sites) > 0 || before.Port != 0 || r.Port != 0
+	switch {
+	case p.Web != "":
+		r.Command = spec.LineCommand(p.Web)
+	case hasVisitors:
+		return refusal("the Procfile has no line `web: COMMAND`, which a site or a port needs; add one, or give the command after --")
+	case len(p.Workers) == 0:
+		return refusal("the Procfile has no line `web: COMMAND`, and no worker; add one, or give the command after --")
+	default:
+		r.Command = idleCommand
+	}
 	before.Workers = nil
-	r.Command, r.Workers, r.Migrate = spec.LineCommand(p.Web), p.Workers, &p.Release
+	r.Workers, r.Migrate = p.Workers, &p.Release
 	return nil
+}
+
+// dropOneOffs keeps a line that is a worker of a release that has worked.
+func dropOneOffs(a *Application, lines map[string]string) {
+	var dropped []string
+	for _, name := range slices.Sorted(maps.Keys(lines)) {
+		runs := a.Current != nil && a.Current.Number == a.App.Worked && a.Current.Spec.Workers[name] != ""
+		if source.IsOneOff(name) && !runs {
+			delete(lines, name)
+			dropped = append(dropped, name)
+		}
+	}
+	if len(dropped) > 0 {
+		a.notice("The colony does not start the Procfile's %s. Run such a command with: honeyant app exec %s -- COMMAND. For a worker, rename the line.",
+			spec.Listed(dropped), a.App.Name)
+	}
 }
 
 func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {

@@ -67,7 +67,7 @@ func TestALaterProcfileChangesNoKind(t *testing.T) {
 
 func TestEachDeployReadsTheProcfileUntilACommandIsGiven(t *testing.T) {
 	play(t, func(r *rig) {
-		r.refuses("Procfile=mail:send", again, "no line `web: COMMAND`")
+		r.refuses("Procfile=mail:send", source.Request{Sites: php.Sites}, "no line `web: COMMAND`")
 		r.deploy("Procfile=web:server", source.Request{Sites: php.Sites})
 		r.hasProcesses("command[server] map[]")
 		r.deploy("Procfile=web:server|more;mail:send index.html=1", again)
@@ -81,5 +81,26 @@ func TestEachDeployReadsTheProcfileUntilACommandIsGiven(t *testing.T) {
 		r.deploy("Procfile=web:server", source.Request{Command: []string{"own"}})
 		r.deploy("Procfile=web:other", again)
 		r.hasProcesses("command[own] map[mail:send]")
+	})
+}
+
+func TestAProcfileMayHaveOnlyWorkers(t *testing.T) {
+	play(t, func(r *rig) {
+		r.refuses("Procfile=console:irb;release:migrate", again, "and no worker")
+		r.refuses("Procfile=worker:bot index.html=1", again, "can run in several ways")
+		r.deploy("Procfile=worker:bot", again)
+		r.hasProcesses("command[sleep infinity] map[worker:bot]")
+		r.deploy("Procfile=worker:bot;web:server", source.Request{Sites: php.Sites})
+		r.hasProcesses("command[server] map[worker:bot]")
+		r.refuses("Procfile=worker:bot", again, "which a site or a port needs")
+	})
+}
+
+func TestOneOffLinesDoNotRunUnlessTheyAreWorkersAlready(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("a=1", source.Request{Command: []string{"own"}, Workers: map[string]string{"rake": "work"}})
+		r.deploy("Procfile=web:server;console:irb;db_seed:fill;rake:work;test-runner:run", source.Request{UseProcfile: true})
+		r.hasProcesses("command[server] map[rake:work test-runner:run]")
+		r.says("does not start the Procfile's console and db-seed")
 	})
 }

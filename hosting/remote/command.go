@@ -36,7 +36,6 @@ const (
 	killDeadline = 5 * time.Second
 	// scriptVariable has what the shell does.
 	scriptVariable = "HONEYANT_ENTER"
-	searchPath     = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 )
 
 var (
@@ -113,6 +112,11 @@ func (e *entrance) enterApp(ctx context.Context, colony registry.Client, named s
 	e.envelope = isolation.Of(&app, e.mount)
 	own, err := isolation.Provide(ctx, colony, named)
 	maps.Copy(e.env, own)
+	if err != nil || e.user == nil || e.user.Uid == 0 { // root runs no program of the release unasked
+		return err
+	}
+	r, err := spec.LoadRelease(ctx, colony, named.App, named.Number)
+	e.env["PATH"] = isolation.SearchPath(e.mount+e.path, own["PATH"], r.Spec.HasBuild())
 	return err
 }
 
@@ -238,7 +242,7 @@ func (e *entrance) command(ctx context.Context, systemd bool) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Dir = "/"
-	cmd.Env = []string{"PATH=" + cmp.Or(os.Getenv("PATH"), searchPath), "LANG=C.UTF-8", scriptVariable + "=" + e.script()}
+	cmd.Env = []string{"PATH=" + cmp.Or(os.Getenv("PATH"), isolation.DefaultPath), "LANG=C.UTF-8", scriptVariable + "=" + e.script()}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: user}
 	cmd.Cancel = func() error {
 		endProcesses(cmd.Process.Pid, e.mark)

@@ -22,6 +22,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
 	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/parse"
@@ -68,6 +69,7 @@ func journalArguments(q logQuery, matches []string) []string {
 	} else {
 		args = append(args, "--no-tail", "--cursor="+q.Cursor)
 	}
+	args = append(args, untilArguments(q.Until)...)
 	if q.Follow {
 		args = append(args, "--follow")
 	}
@@ -95,7 +97,7 @@ func (h *Host) logs(ctx context.Context, l *link, q logQuery) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	cmd := exec.CommandContext(reading, "journalctl", journalArguments(q, matches)...)
-	cmd.Env = []string{"PATH=" + searchPath} // with NOTIFY_SOCKET, it would report its exit there
+	cmd.Env = []string{"PATH=" + isolation.DefaultPath} // with NOTIFY_SOCKET, it would report its exit there
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if errors.Is(cmd.Err, exec.ErrNotFound) {
 		return failure(honeyant.Unsupported, "it has no journal; look into the log of its supervisor")
@@ -107,7 +109,11 @@ func (h *Host) logs(ctx context.Context, l *link, q logQuery) error {
 	if err := l.send(frameAccepted, nil); err != nil {
 		return err
 	}
-	err = copyEntries(stream{l, frameData}, out, func(e *entry) bool { return e.Cursor != q.Cursor && !e.Time.Before(since) })
+	send := copyEntries
+	if !q.Until.IsZero() {
+		send = copyReversed
+	}
+	err = send(stream{l, frameData}, out, func(e *entry) bool { return e.Cursor != q.Cursor && !e.Time.Before(since) && !q.isLate(e.Time) })
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

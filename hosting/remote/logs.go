@@ -56,11 +56,16 @@ type Log struct {
 
 // Tail returns the last lines of all machines. since may be zero.
 func (c *Client) Tail(ctx context.Context, t Target, lines int, since time.Time) (*Log, error) {
+	return c.TailUntil(ctx, t, lines, since, time.Time{})
+}
+
+// TailUntil is Tail as it would have been at a time, unless that is zero.
+func (c *Client) TailUntil(ctx context.Context, t Target, lines int, since, until time.Time) (*Log, error) {
 	all, err := c.writers(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	q := logQuery{Target: t, Lines: max(lines, 1)} // for a cursor
+	q := logQuery{Target: t, Until: until, Lines: max(lines, 1)} // one line, for a cursor
 	if !since.IsZero() {
 		q.Within = max(time.Since(since), 1)
 	}
@@ -117,9 +122,21 @@ func (c *Client) tailOf(ctx context.Context, m machine, q logQuery, into *tail) 
 	if err != nil {
 		return "", err
 	}
-	err = m.readLines(l, &cursor, into.add)
+	ignoresUntil := false
+	err = m.readLines(l, &cursor, func(line Line) {
+		if q.isLate(line.Time) {
+			ignoresUntil = true
+			return
+		}
+		into.add(line)
+	})
+	if err == nil && ignoresUntil {
+		err = errors.New("its Honeyant is too old for --until; run: honeyant upgrade")
+	}
 	return cursor, err
 }
+
+func (q *logQuery) isLate(t time.Time) bool { return !q.Until.IsZero() && t.After(q.Until) }
 
 // readLines closes the link. It keeps the cursor at the last entry.
 func (m machine) readLines(l *link, cursor *string, each func(Line)) error {

@@ -194,3 +194,31 @@ func TestTheJournalsEntriesBecomeText(t *testing.T) {
 		t.Errorf("missing: %v", log.Missing)
 	}
 }
+
+func TestALogEndsAtATime(t *testing.T) {
+	r, dir := newRig(t, services), t.TempDir()
+	var newestFirst string
+	for second := 4; second > 0; second-- {
+		newestFirst += fmt.Sprintf(`{"__CURSOR":"c","__REALTIME_TIMESTAMP":"%d000000","MESSAGE":"%[1]d"}`+"\n", second)
+	}
+	script := "#!/bin/sh\ncase $* in *'--reverse --until=@3.000005 '*) echo '" + newestFirst + "';; esac\n"
+	r.must(os.WriteFile(dir+"/journalctl", []byte(script), 0o755))
+	t.Setenv("PATH", dir)
+	log, err := r.TailUntil(t.Context(), db, 2, time.Time{}, time.Unix(3, 5000))
+	if err != nil || len(log.Lines) != 2 || log.Lines[0].Text != "2" || log.Lines[1].Text != "3" || len(log.Missing) > 0 {
+		t.Errorf("%+v, %v", log, err)
+	}
+}
+
+func TestAMachineThatIgnoresTheEndIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, journals := withJournals(t)
+		journals[1].write("early")
+		until := time.Now()
+		journals[1].write("late")
+		log, err := r.TailUntil(t.Context(), db, 10, time.Time{}, until)
+		if err != nil || len(log.Lines) != 1 || !strings.Contains(fmt.Sprint(log.Missing), "too old for --until") {
+			t.Errorf("%+v, %v", log, err)
+		}
+	})
+}

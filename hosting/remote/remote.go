@@ -67,6 +67,7 @@ type logQuery struct {
 	Target
 	Lines  int           `json:"lines"`
 	Within time.Duration `json:"within_nanoseconds,omitempty"` // an age, since clocks differ
+	Until  time.Time     `json:"until,omitzero"`               // as the lines show it; 0.8.0 ignores it
 	Cursor string        `json:"cursor,omitempty"`
 	Follow bool          `json:"follow,omitempty"`
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -22,6 +23,14 @@ const (
 	maxProcfile    = 16 << 10
 	maxPackageFile = 1 << 20
 )
+
+// oneOffName matches the names of lines that people run by hand. Elsewhere, no line but web runs
+// until a person starts it.
+var oneOffName = regexp.MustCompile(`^((db|rails|django)-?)?(console|shell|repl|bash|rake|migrate|migrations?|seeds?|setup|init|reset|` +
+	`tests?|lint|build|pre-?deploy|post-?deploy)$`)
+
+// IsOneOff reports whether a Procfile's line of that name is no worker.
+func IsOneOff(name string) bool { return oneOffName.MatchString(name) }
 
 // Processes is what a Procfile says.
 type Processes struct {

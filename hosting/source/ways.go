@@ -4,6 +4,7 @@ package source
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -81,7 +82,9 @@ func (r *Request) offers(name string) bool {
 // programWay prefers a Procfile, since it has the workers too.
 func (r *Request) programWay() (_ Way, found bool) {
 	p, _ := ParseProcfile(r.Checkout.Procfile) // a faulty one has no web line
-	if r.offers(Procfile) && p.Web != "" && !strings.Contains(p.Web, "heroku-php-") {
+	isWorker := func(name string) bool { return !IsOneOff(name) }
+	runsAlone := len(r.Sites) == 0 && len(r.Compose) == 0 && slices.ContainsFunc(slices.Collect(maps.Keys(p.Workers)), isWorker)
+	if r.offers(Procfile) && (p.Web != "" || runsAlone) && !strings.Contains(p.Web, "heroku-php-") {
 		return Way{Sign: "a Procfile", Runs: "a program", Flag: ProcfileFlag}, true
 	}
 	words := strings.Fields(r.Checkout.Start)

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
@@ -103,7 +104,7 @@ func (l *launch) prepareMigration(ctx context.Context, root *os.Root) (*exec.Cmd
 	if err := l.prepareRelease(ctx); err != nil {
 		return nil, err
 	}
-	line := []string{"/bin/sh", "-c", r.Spec.Migration.Line}
+	line := isolation.Shell(r.Spec.Migration.Line)
 	switch r.Spec.Kind {
 	case spec.ComposeApp:
 		line, err = l.inContainer(ctx, root, &r.Spec)

@@ -26,6 +26,9 @@ func (l *launch) prepareRelease(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := l.addPrograms(ctx, env); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		l.UserEnv = append(l.UserEnv, name+"="+env[name])
 	}

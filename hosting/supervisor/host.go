@@ -32,6 +32,8 @@ const steadyAfter = 2 * time.Second
 // Data knows where the service's data and images are, and starts it. See DataWatch.
 type Data interface {
 	Lacks(ctx context.Context, s *spec.Service) []spec.Problem
+	// Brings reports whether a release has a program in one of spec.ProgramDirs, or may build it.
+	Brings(ctx context.Context, named spec.Release, program string) (bool, error)
 	// Settled reports whether leftover containers may be removed.
 	Settled() bool
 	Runs() bool
@@ -57,6 +59,9 @@ type Host struct {
 	found   bool // the directory, and a program in the colony: the runner watches the former
 	server  *database.Server
 	since   time.Time // it runs the service
+
+	searched spec.Release // for the program
+	brought  bool         // by that release
 }
 
 // Allowed implements Machine.
@@ -116,7 +121,7 @@ func (h *Host) Lacks(ctx context.Context, s *spec.Service) (all []spec.Problem) 
 	}
 	h.found = true
 	if s.Recipe == "" {
-		add(h.checkProgram(s))
+		add(h.checkProgram(ctx, s))
 	} else {
 		add(h.checkRecipe(ctx, s))
 	}
@@ -175,17 +180,6 @@ func AbsoluteCommand(dir string, command []string) []string {
 func (h *Host) inColony(program string) bool {
 	below := func(mount string) bool { return strings.HasPrefix(program, mount+"/") }
 	return strings.Contains(program, "/") && !filepath.IsAbs(program) || slices.ContainsFunc(h.mounts, below)
-}
-
-func (h *Host) checkProgram(s *spec.Service) *spec.Problem {
-	program := s.Command[0]
-	if h.inColony(program) {
-		return nil
-	}
-	if _, err := exec.LookPath(program); err != nil {
-		return &spec.Problem{Text: fmt.Sprintf("the program %s is not installed", program), Do: "Install it there"}
-	}
-	return nil
 }
 
 func (h *Host) checkRecipe(ctx context.Context, s *spec.Service) *spec.Problem {

@@ -5,6 +5,7 @@ package supply
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/honeyant/honeyant/api/registry"
@@ -46,7 +47,13 @@ func appNeeds(ctx context.Context, colony registry.Client, name string, number i
 	if app.Database != nil {
 		recipe = app.Database.Recipe
 	}
-	return spec.AppNeeds(release.Spec.Kind, release.Spec.Command, recipe), nil
+	s := &release.Spec
+	needs := spec.AppNeeds(s.Kind, s.Command, recipe)
+	if s.Kind == spec.ComposeApp { // its lines run in containers
+		return needs, nil
+	}
+	lines := append(slices.Collect(maps.Values(s.Workers)), s.Migration.Line)
+	return append(needs, spec.LineNeeds(lines...)...), nil
 }
 
 // handMadeNeeds covers `site add` and `service add`. Such a PHP site may use any of the databases.

@@ -53,6 +53,9 @@ var items = map[string]item{
 		signs:    program("docker"),
 	},
 
+	spec.NeedPip:  {packages: []string{"python3-pip"}, extras: []string{"ca-certificates"}, signs: program("pip3")},
+	spec.NeedVenv: {packages: []string{"python3-venv"}, signs: []string{"/usr/lib/python3*/ensurepip/__init__.py"}},
+
 	"mariadb":  {packages: []string{"mariadb-server"}, signs: program("mariadbd")},
 	"postgres": {packages: []string{"postgresql"}, signs: []string{"/usr/lib/postgresql/*/bin/postgres"}},
 	"redis":    {packages: []string{"redis-server"}, signs: program("redis-server")},
