@@ -77,6 +77,9 @@ type ReleaseRecord struct {
 	// Restored says that it came with earlier data. The snapshots from before it never expire.
 	Restored bool `json:"restored,omitempty"`
 
+	// Commit is the hash of the commit that `deploy --commit` has taken its files from.
+	Commit string `json:"commit,omitempty"`
+
 	// Fronts are the sites whose front page must work, as it did before.
 	Fronts []string `json:"fronts,omitempty"`
 

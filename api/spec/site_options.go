@@ -152,19 +152,28 @@ func (o SiteOptions) Visitors() []string {
 
 // words returns the flags, as a shell takes them.
 func (o SiteOptions) words() (all []string) {
-	add := func(flag string, values ...string) {
+	o.EachFlag(func(flag string, values ...string) {
+		if flag == "spa" || flag == "clean-urls" {
+			all = append(all, "--"+flag)
+			return
+		}
 		for _, value := range values {
 			if value != "" {
 				all = append(all, "--"+flag, shell.Word(value))
 			}
 		}
-	}
+	})
+	return all
+}
+
+// EachFlag passes the flags with their values. One that is not set may come with an empty value.
+func (o SiteOptions) EachFlag(add func(flag string, values ...string)) {
 	add("redirect", o.Redirect)
 	if o.SPA {
-		all = append(all, "--spa")
+		add("spa", "true")
 	}
 	if o.CleanURLs {
-		all = append(all, "--clean-urls")
+		add("clean-urls", "true")
 	}
 	add("not-found", o.NotFound)
 	add("publish", o.Publish...)
@@ -177,7 +186,6 @@ func (o SiteOptions) words() (all []string) {
 		add("max-upload", exactSize(o.MaxUpload))
 	}
 	add("caddy", o.Caddy...)
-	return all
 }
 
 // exactSize can be typed again.

@@ -13,7 +13,7 @@ func newApp(o *options) *cobra.Command {
 		Long:    "These commands manage the applications that you have deployed. See: honeyant help deploy",
 		Example: "  honeyant app ls\n  honeyant app logs shop --follow\n  honeyant app rollback shop",
 	}
-	c.AddCommand(appList(o), appLogs(o), appExec(o), appEnv(o), appPublish(o), appRestart(o), appRollback(o), appRemove(o))
+	c.AddCommand(appList(o), appLogs(o), appExec(o), appEnv(o), appSettings(o), appPublish(o), appRestart(o), appRollback(o), appRemove(o))
 	c.AddCommand(appJob(o))
 	return c
 }

@@ -54,6 +54,7 @@ type listedRelease struct {
 	Number int       `json:"number"`
 	Time   time.Time `json:"time"`
 	Note   string    `json:"note"`
+	Commit string    `json:"commit,omitempty"`
 	Undone bool      `json:"undone,omitempty"` // it was taken back, or never went live
 }
 
@@ -208,7 +209,7 @@ func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, 
 		if r.Number == cmp.Or(l.Release, a.Worked) {
 			l.Loose = spec.LooseFlags(&a, &r.Spec)
 		}
-		l.Releases = append(l.Releases, listedRelease{r.Number, r.Time, r.Note, r.Number > stayed})
+		l.Releases = append(l.Releases, listedRelease{r.Number, r.Time, r.Note, r.Commit, r.Number > stayed})
 		if r.Number <= stayed {
 			stayed = r.Previous
 		}
@@ -285,6 +286,10 @@ func showApp(l *listedApp) {
 		showFaults(os.Stdout, l.Name, l.Faults)
 	}
 	var rows [][]string
+	columns := []string{"release", "time", "changes"}
+	if slices.ContainsFunc(l.Releases, func(r listedRelease) bool { return r.Commit != "" }) {
+		columns = append(columns, "commit")
+	}
 	for _, r := range l.Releases {
 		number := fmt.Sprint(r.Number)
 		if r.Number == l.Release {
@@ -294,11 +299,11 @@ func showApp(l *listedApp) {
 		} else if r.Undone {
 			number += " (undone)"
 		}
-		rows = append(rows, []string{number, r.Time.Local().Format("2006-01-02 15:04"), r.Note})
+		rows = append(rows, []string{number, r.Time.Local().Format("2006-01-02 15:04"), r.Note, fmt.Sprintf("%.7s", r.Commit)}[:len(columns)])
 	}
 	if len(rows) > 0 {
 		fmt.Println()
-		command.PrintTable(os.Stdout, []string{"release", "time", "changes"}, rows)
+		command.PrintTable(os.Stdout, columns, rows)
 	}
 	if len(l.Jobs) > 0 {
 		fmt.Println()

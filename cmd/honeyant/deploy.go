@@ -34,14 +34,18 @@ type deployFlags struct {
 	openPort openPortFlag
 	install  bool
 	migrate  string
+	target   string
+	revision string
+	commit   *source.Commit
 }
 
-func newDeploy(o *options) *cobra.Command {
-	var d deployFlags
+func newDeploy(o *options) *cobra.Command { return new(deployFlags).command(o) }
+
+func (d *deployFlags) command(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "deploy DIR [flags] [-- COMMAND [ARGUMENT...]]", Short: "Put an application live, or its next version",
 		Long: "Deploys the application in DIR: a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent, and of what git ignores only dependencies, builds and what you name. " +
-			"The colony remembers the flags, so later deploys need only DIR. " + command.KeepSiteHelp + "\n\n" +
+			"The colony remembers the flags, so later deploys need only DIR. A " + source.SettingsFile + " in DIR may hold them too. " + command.KeepSiteHelp + "\n\n" +
 			"Requests wait until the new release passes its health check. If the release exits or answers with errors, the colony rolls it back, even after this command has ended. " +
 			"A deploy keeps the files that the application has written, its databases, and the paths named with --data. See: honeyant help guides/deploy",
 		Example: "  honeyant deploy ./shop --site shop.example.org\n" +
@@ -50,11 +54,8 @@ func newDeploy(o *options) *cobra.Command {
 			"  honeyant deploy ./dist --site www.example.org --spa\n  honeyant deploy ./blog --data uploads --exclude tests/ --dry-run\n  honeyant deploy ./shop",
 		DisableFlagsInUseLine: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := d.read(cmd, args); err != nil {
-				return command.Usage(err)
-			}
-			d.Warn = printWarning
-			left, err := d.Pack(cmd.Context(), args[0])
+			left, err := d.prepare(cmd, args)
+			defer d.commit.Close()
 			if err != nil {
 				return command.Usage(err)
 			}
@@ -68,6 +69,8 @@ func newDeploy(o *options) *cobra.Command {
 	}
 	f := c.Flags()
 	f.StringVar(&d.Name, "name", "", "the application's name (default: that of DIR)")
+	f.StringVar(&d.revision, "commit", "", "deploy DIR as this `REVISION` of its git repository has it, such as HEAD, with nothing of the working directory")
+	f.StringVar(&d.target, "target", "", "deploy the target of this `NAME` in DIR's "+source.SettingsFile+", such as staging")
 	f.StringSliceVar(&d.Sites, "site", nil, "add a host name at which visitors reach the application; may be repeated, and honeyant site rm removes one")
 	f.IntVar(&d.Port, "port", 0, "port on which the application listens, if it ignores the environment variable PORT (default: a free one, or the one in compose.yaml)")
 	definePortFlags(f, &d.openPort, &d.AllowFrom)
@@ -101,9 +104,8 @@ func newDeploy(o *options) *cobra.Command {
 	return c
 }
 
-// read checks what was typed.
-func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
-	given := cmd.Flags().Changed
+// readArguments checks the directory and the command.
+func (d *deployFlags) readArguments(cmd *cobra.Command, args []string) error {
 	if err := d.openPort.checkPortList(beforeDash(cmd.Flags())); err != nil {
 		return err
 	}
@@ -112,7 +114,16 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("name the application's directory: honeyant deploy ./shop --site shop.example.org")
 	case len(args) > 1 && cmd.ArgsLenAtDash() != 1:
 		return errors.New("name one directory, and put -- before the command: honeyant deploy ./api --port 8080 -- ./api")
-	case d.countWays(args[1:]) > 1:
+	}
+	d.Command = args[1:]
+	return nil
+}
+
+// read checks the flags, whether they were typed or come from the settings file.
+func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
+	given := cmd.Flags().Changed
+	switch {
+	case d.countWays(d.Command) > 1:
 		return errors.New("give either --php, --procfile, --compose or a command")
 	case given("port") && (d.Port < 1 || d.Port > spec.MaxServicePort):
 		return fmt.Errorf("--port %d: want 1 to %d", d.Port, spec.MaxServicePort)
@@ -126,7 +137,6 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("a redirect is a site of its own: honeyant site add www.example.org --redirect example.org")
 	}
 	d.Named = command.NamedSiteOptions(cmd.Flags())
-	d.Command = args[1:]
 	if err := d.readWorkers(); err != nil {
 		return err
 	}
@@ -147,7 +157,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	if given("dotenv") {
 		d.KeepDotEnv = &d.dotEnv
 	}
-	if err := errors.Join(cleanPaths("data", args[0], d.Data), cleanPaths("code", args[0], d.Code)); err != nil {
+	if err := errors.Join(d.cleanPaths("data", args[0], d.Data), d.cleanPaths("code", args[0], d.Code)); err != nil {
 		return err
 	}
 	if err := d.readPatterns(args[0]); err != nil {
@@ -194,9 +204,9 @@ func (d *deployFlags) readWorkers() error {
 }
 
 // cleanPaths makes them begin at the application's top. A shell's completion puts DIR first.
-func cleanPaths(flag, dir string, names []string) error {
+func (d *deployFlags) cleanPaths(flag, dir string, names []string) error {
 	for i, name := range names {
-		inside, hasDir := strings.CutPrefix(path.Clean(name), path.Clean(dir)+"/")
+		inside, hasDir := strings.CutPrefix(path.Clean(name), path.Clean(d.completedFrom(dir, flag, name))+"/")
 		if _, err := os.Lstat(path.Join(dir, name)); !hasDir || err == nil {
 			inside = path.Clean(name)
 		}
@@ -227,14 +237,15 @@ func anchored(dir, line string) string {
 func (d *deployFlags) tellOfLeftOut(left []string) {
 	flags, _ := source.ParsePatterns(".", d.Exclude...) // Pack has checked them
 	expected := slices.Concat(source.Leftovers, d.Checkout.Excluded, flags)
-	for _, p := range flags {
+	typed, _ := source.ParsePatterns(".", d.typedItems("exclude", d.Exclude)...)
+	for _, p := range typed {
 		matches := func(name string) bool { return source.Patterns{p}.Match(name, true) }
 		if !strings.HasPrefix(p, "!") && !slices.ContainsFunc(left, matches) {
 			printWarning("Nothing in the directory matches --exclude " + strings.TrimPrefix(p, "**/") + ".")
 		}
 	}
 	for _, name := range left {
-		isExpected := path.Base(name) == ".git" || name == source.EnvFile && d.Checkout.HasDotEnv || expected.Match(name, true)
+		isExpected := path.Base(name) == ".git" || name == source.SettingsFile || name == source.EnvFile && d.Checkout.HasDotEnv || expected.Match(name, true)
 		if !isExpected || d.DryRun && name != source.EnvFile {
 			command.PrintText(os.Stderr, "", "Left out: "+name)
 		}

@@ -17,20 +17,20 @@ import (
 // readPatterns checks those of --exclude and --include.
 func (d *deployFlags) readPatterns(dir string) error {
 	for i, line := range d.Exclude {
-		d.Exclude[i] = anchored(dir, line)
+		d.Exclude[i] = anchored(d.completedFrom(dir, "exclude", line), line)
 	}
 	for i, line := range d.Include {
 		if strings.Trim(line, "./ ") == "" || line[0] == '!' || line[0] == '#' {
 			return fmt.Errorf("--include %q: name a path inside %s, such as wp-config.php", line, dir)
 		}
-		d.Include[i] = anchored(dir, line)
+		d.Include[i] = anchored(d.completedFrom(dir, "include", line), line)
 	}
 	return nil
 }
 
 // tellOfUnmatched names each --include that may be mistyped.
 func (d *deployFlags) tellOfUnmatched() {
-	for _, line := range d.Include {
+	for _, line := range d.typedItems("include", d.Include) {
 		p, _ := source.ParsePatterns(".", line) // Pack has checked it
 		isDotEnv := d.Checkout.HasDotEnv && p.Match(source.EnvFile, false)
 		if !isDotEnv && !slices.ContainsFunc(d.Manifest.Entries, func(e manifest.Entry) bool { return p.Match(e.Path, e.IsDir()) }) {

@@ -29,6 +29,7 @@ import (
 type releaseReport struct {
 	App     string                `json:"app"`
 	Release int                   `json:"release"`
+	Commit  string                `json:"commit,omitempty"`
 	Live    bool                  `json:"live"`
 	Change  spec.Change           `json:"change"`
 	Sites   []siteState           `json:"sites"`
@@ -51,6 +52,7 @@ func tryRelease(ctx context.Context, o *options, a *deploy.Application, change f
 		return err
 	}
 	r := releaseReport{App: a.App.Name, Release: out.Release.Number, Live: controller.Works(out.Change), Change: out.Change, Sites: []siteState{}, Files: a.Summary}
+	r.Commit = out.Release.Commit
 	if !r.Live {
 		showFailedRelease(ctx, o, a, out, began)
 		showKeptData(os.Stderr, a.Current, out)
@@ -151,6 +153,9 @@ func (r *releaseReport) show(a *deploy.Application, out deploy.Outcome) {
 	}
 	command.Printf(os.Stdout, "%s\n", text)
 	showOrigin(os.Stdout, a.Current, out.Release)
+	if r.Commit != "" {
+		command.Printf(os.Stdout, "It is commit %.7s.\n", r.Commit)
+	}
 	if r.Service != nil && r.Service.Name != "" {
 		command.Printf(os.Stdout, "It runs on %s.\n", r.Service.Name)
 	}

@@ -18,11 +18,11 @@ func TestPathsAsAShellCompletesThem(t *testing.T) {
 		}
 	}
 	names := []string{"./shop/uploads/", "./var/a.db"}
-	if err := cleanPaths("data", "shop", names); err != nil || names[0] != "uploads" || names[1] != "var/a.db" {
+	if err := new(deployFlags).cleanPaths("data", "shop", names); err != nil || names[0] != "uploads" || names[1] != "var/a.db" {
 		t.Errorf("%q, %v", names, err)
 	}
 	for _, name := range []string{"/srv/a", "../a", ".", "*.db"} {
-		if cleanPaths("data", "shop", []string{name}) == nil {
+		if new(deployFlags).cleanPaths("data", "shop", []string{name}) == nil {
 			t.Errorf("--data %s passes", name)
 		}
 	}

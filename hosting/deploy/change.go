@@ -95,6 +95,7 @@ func stage(ctx context.Context, a *Application, next *spec.ReleaseRecord, how co
 
 // Store gives a release its number and its record, and starts nothing.
 func Store(ctx context.Context, a *Application, next *spec.ReleaseRecord) error {
+	keepCommit(a.Current, next)
 	if err := (sealer{a}).reviseFiles(ctx, next); err != nil {
 		return err
 	}

@@ -71,6 +71,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 		return nil, err
 	}
 	a.Notices, a.dotEnv = nil, nil
+	if err := weighSettings(a, r); err != nil {
+		return nil, err
+	}
 	if err := a.choosePaths(r); err != nil {
 		return nil, err
 	}
@@ -115,7 +118,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err := chooseMigration(a, &appSpec, &offered); err != nil {
 		return nil, err
 	}
-	next := &spec.ReleaseRecord{Spec: appSpec}
+	next := &spec.ReleaseRecord{Spec: appSpec, Commit: r.Commit}
 	next.Env, err = a.variables(&appSpec, r.Database).choose(r)
 	if err != nil {
 		return nil, err
@@ -123,6 +126,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err := a.findPort(ctx, next, r); err != nil {
 		return nil, err
 	}
+	noticeRemembered(a, next, r)
 	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &appSpec), a.checkDefinitions(ctx, &next.Spec), picker{a}.checkNamed(&appSpec, r))
 }
 
@@ -222,6 +226,9 @@ func compareRelease(before, next *spec.ReleaseRecord, files string) {
 	next.Note = note(before, next, files)
 	if isSameProgram && !next.Unchanged {
 		next.SetCause(spec.ReleaseCause{Kind: spec.VariablesRelease})
+	}
+	if next.Unchanged && next.Commit != "" && next.Commit != before.Commit { // the live release names the last commit
+		forceRelease(next, "no file")
 	}
 }
 

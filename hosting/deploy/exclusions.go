@@ -42,7 +42,7 @@ func (a picker) checkRemoved(removed []string, r *source.Request) error {
 		if isNamed || !a.excluded.Covers(name) {
 			continue
 		}
-		if line := lineFor(a.App.Exclude, name, false); line != "" {
+		if line := lineFor(a.App.Exclude, name, false); line != "" && !r.Settings.Lists("exclude", line) {
 			return refusal("nothing was changed. The colony remembers --exclude %s, but the live release still has %s. "+
 				"To remove that file, repeat the flag. To go on sending it, add --include %[1]s", shell.Word(line), printable([]string{name})[0])
 		}

@@ -43,7 +43,10 @@ func (a *Application) Preview(next *spec.ReleaseRecord, r *source.Request) error
 // replaced. tree is nil for an application that has none yet.
 func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *spec.ReleaseRecord, r *source.Request) (_ *manifest.Manifest, replaced []string, _ error) {
 	g := a.gathering(before, &next.Spec, r)
-	m := g.gather()
+	m, err := gatherFor(a, g, &next.Spec, r)
+	if err != nil {
+		return nil, nil, err
+	}
 	if err := m.Check(); err != nil {
 		return nil, nil, refusal("with the files that stay from earlier releases, %w. To remove such a path, add --code PATH", err)
 	}

@@ -116,6 +116,7 @@ func (a wayBack) returnTo(ctx context.Context, target *spec.ReleaseRecord) (*spe
 	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
 	next.Spec.Workers = target.Spec.Workers
 	next.Spec.Checks = target.Spec.Checks
+	next.Commit = target.Commit
 	if next.Spec.Kind == spec.ComposeApp { // its variables belong to the way in which they are passed on
 		returnLoose(a.Application, &next.Spec, target)
 	}

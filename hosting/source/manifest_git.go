@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -70,21 +69,27 @@ func ReadGit(ctx context.Context, dir string, m *manifest.Manifest) Git {
 	g.addTracked(ctx, dir, m, nested)
 	g.Commit = askGit(ctx, dir, "log", "-1", "--no-show-signature", "--format=%h by %an")
 	g.addSecrets(ctx, dir, m)
-	if origin := remoteURL.FindStringSubmatch(askGit(ctx, dir, "config", "--get", "remote.origin.url")); origin != nil {
-		g.Origin = fmt.Sprintf("%x", sha256.Sum256([]byte(path.Join(origin[1], origin[2], g.Dir))))
-	}
+	g.Origin = originOf(ctx, dir, g.Dir)
 	return g
+}
+
+func originOf(ctx context.Context, dir, below string) string {
+	origin := remoteURL.FindStringSubmatch(askGit(ctx, dir, "config", "--get", "remote.origin.url"))
+	if origin == nil {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(path.Join(origin[1], origin[2], below))))
 }
 
 // askGit returns "" if there is no git, or no repository.
 func askGit(ctx context.Context, dir string, args ...string) string {
 	ctx, cancel := context.WithTimeout(ctx, gitDeadline)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "git", append([]string{"-C", dir, "-c", "core.fsmonitor=false"}, args...)...).Output()
+	out, err := runGit(ctx, dir, args...)
 	if err != nil {
 		return ""
 	}
-	return strings.TrimSuffix(string(out), "\n")
+	return out
 }
 
 // findRepository returns the top of the work tree that has dir, and the path from there. It does

@@ -101,6 +101,12 @@ type Request struct {
 	// WantsEntrances is set by the sender, if the receiver knows it. See Entrance.
 	WantsEntrances bool `json:"wants_entrances,omitempty"`
 
+	// Commit is the hash of the commit that has all the files, if they are no working directory's.
+	Commit   string `json:"commit,omitempty"`
+	unpacked *Commit
+	// Settings tells which of the flags come from the SettingsFile. It is nil without one.
+	Settings *Chosen `json:"settings,omitempty"`
+
 	Manifest *manifest.Manifest `json:"manifest"`
 	Checkout Checkout           `json:"checkout"`
 

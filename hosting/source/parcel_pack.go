@@ -21,12 +21,9 @@ import (
 
 // Pack completes a request from a directory. It returns the paths that it leaves out.
 func (r *Request) Pack(ctx context.Context, dir string) (left []string, err error) {
-	r.Source, err = filepath.Abs(dir)
+	r.Source, err = applicationDir(dir)
 	if err != nil {
 		return nil, err
-	}
-	if info, err := os.Stat(r.Source); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("%s is no directory; name the one with the application, such as: honeyant deploy ./shop", dir)
 	}
 	left, err = r.scan(ctx)
 	if err != nil {
@@ -40,6 +37,13 @@ func (r *Request) Pack(ctx context.Context, dir string) (left []string, err erro
 		return left, nil
 	}
 	return left, r.packProject()
+}
+
+func applicationDir(dir string) (string, error) {
+	if info, err := os.Stat(filepath.Clean(dir)); err != nil || !info.IsDir() {
+		return "", fmt.Errorf("%s is no directory; name the one with the application, such as: honeyant deploy ./shop", dir)
+	}
+	return filepath.Abs(dir)
 }
 
 func (r *Request) scan(ctx context.Context) (left []string, _ error) {
@@ -56,7 +60,7 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 	if err != nil {
 		return nil, fmt.Errorf("--exclude or --include: %w", err)
 	}
-	r.Manifest, left, err = Scan(ctx, r.Source, slices.Concat(c.Excluded, flags)...)
+	r.Manifest, left, err = Scan(ctx, r.Source, slices.Concat(c.Excluded, flags, Patterns{SettingsFile})...)
 	if err != nil && !errors.As(err, &c.Unreadable) { // the receiver knows whether those are needed
 		return nil, err
 	}
@@ -64,7 +68,7 @@ func (r *Request) scan(ctx context.Context) (left []string, _ error) {
 		c.readDotEnv(r.Source)
 	}
 	c.readPrograms(r.Source)
-	c.Git = ReadGit(ctx, r.Source, r.Manifest)
+	c.Git = r.readGit(ctx)
 	return left, r.checkIncluded()
 }
 
@@ -78,7 +82,7 @@ func (r *Request) entryOf(file string) string {
 		return ""
 	}
 	for _, e := range r.Manifest.Entries {
-		if e.Sum == "" || e.Size != info.Size() {
+		if e.Sum == "" || e.Size != info.Size() && r.Commit == "" {
 			continue
 		}
 		if other, err := os.Stat(filepath.Join(r.Source, e.Path)); err == nil && os.SameFile(info, other) {
@@ -90,7 +94,7 @@ func (r *Request) entryOf(file string) string {
 
 // checkScript spares a start that would fail with "No such file or directory".
 func (r *Request) checkScript() error {
-	if !strings.Contains(r.Command[0], "/") {
+	if !strings.Contains(r.Command[0], "/") || !filepath.IsLocal(r.Command[0]) || LeadsOutside(r.Source, r.Command[0]) {
 		return nil
 	}
 	f, err := os.Open(filepath.Join(r.Source, r.Command[0]))

@@ -134,7 +134,7 @@ func (s *Sender) await(lines *bufio.Reader, prefix string) (rest string, found b
 }
 
 func (s *Sender) sendFile(to io.Writer, e manifest.Entry) (sent bool, _ error) {
-	f, err := os.Open(filepath.Join(s.Request.Source, e.Path))
+	f, err := os.Open(filepath.Join(s.Request.contents(), e.Path))
 	if err != nil {
 		return false, err
 	}

@@ -112,5 +112,7 @@ const (
 
 	TypedCauses = 9 // a release and a bucket's problem have a field for what their texts say
 
+	Commits = 9 // a release may name the commit that has its files
+
 	InnerRoots = 9 // a mount may show a directory below the root of its FUSE connection
 )
