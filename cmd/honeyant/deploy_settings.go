@@ -228,7 +228,7 @@ func (d *deployFlags) typedItems(flag string, items []string) []string {
 // keepDotEnvInside lets only a typed --dotenv send a file from outside the directory.
 func (d *deployFlags) keepDotEnvInside() {
 	c := &d.Checkout
-	if d.Settings == nil || d.Settings.Typed.Has("dotenv") || !c.HasDotEnv || d.Commit != "" || !source.LeadsOutside(d.Source, source.EnvFile) {
+	if d.Settings == nil || d.Settings.Typed.Has("dotenv") || !c.HasDotEnv || !source.LeadsOutside(d.Source, source.EnvFile) {
 		return
 	}
 	c.HasDotEnv, c.DotEnv, c.DotEnvError = false, nil, ""

@@ -18,6 +18,8 @@ const shopSettings = `name: shop
 site: [shop.test]
 command: node server.js
 open-port: 25
+include: config.php
+dotenv: true
 login: anna
 data: app/uploads
 exclude: [notes, '*.md']
@@ -66,7 +68,7 @@ func withSettings(t *testing.T, text string, flags ...string) (r source.Request,
 
 func TestTheSettingsFileMeansWhatItsFlagsDo(t *testing.T) {
 	const shared = "--login anna --data app/app/uploads --exclude notes --exclude *.md "
-	const production = shared + "--name shop --open-port=25 --worker mail=node_mail.js --worker queue=node_queue.js "
+	const production = shared + "--name shop --open-port=25 --include config.php --dotenv --worker mail=node_mail.js --worker queue=node_queue.js "
 	const deny, node = "--header X-Frame-Options:_DENY ", " -- node server.js"
 	words := func(line string) (all []string) {
 		for word := range strings.FieldsSeq(line) {
@@ -87,6 +89,7 @@ func TestTheSettingsFileMeansWhatItsFlagsDo(t *testing.T) {
 				t.Fatalf("%q: %v, %v, %+v", typed, err, unread, got.Manifest)
 			}
 			for _, r := range []*source.Request{&got, &want} {
+				r.Checkout = source.Checkout{}
 				r.Source, r.Settings, r.Warn, r.Command = "", nil, nil, append([]string{}, r.Command...)
 			}
 			if !reflect.DeepEqual(got, want) {

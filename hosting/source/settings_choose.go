@@ -8,14 +8,15 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/spec"
 )
 
 var (
-	// ownKeys are those that no target inherits.
-	ownKeys = []string{"name", "site", "open-port"}
+	// ownKeys are those that no target inherits. An included file may have production's passwords.
+	ownKeys = []string{"name", "site", "open-port", "include"}
 	// rivals has for a key the one that says the opposite.
 	rivals = map[string]string{
 		CommandKey: "procfile", "procfile": CommandKey, "spa": "not-found", "not-found": "spa",
@@ -121,7 +122,10 @@ func (all Settings) section(target string, addsUp func(string) bool) Section {
 		return top
 	}
 	inherited, _ := top.under(own, addsUp)
-	inherited = slices.DeleteFunc(inherited, func(s Setting) bool { return slices.Contains(ownKeys, s.Key) })
+	inherited = slices.DeleteFunc(inherited, func(s Setting) bool {
+		isOn, _ := strconv.ParseBool(s.Values[0]) // the flag refuses any other word
+		return slices.Contains(ownKeys, s.Key) || s.Key == "dotenv" && isOn
+	})
 	if name := top.Value("name"); name != "" && !own.Has("name") {
 		inherited = slices.Insert(inherited, 0, Setting{Key: "name", Values: []string{name + "-" + target}})
 	}
