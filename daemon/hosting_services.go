@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/hosting/agent"
+	"github.com/honeyant/honeyant/hosting/build"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/feature"
@@ -43,6 +44,7 @@ func (n builder) keepServices() {
 		colony := registry.Client{Call: n.units.Daemon}
 		n.start((&agent.Gates{NodeDir: n.path, Reporter: n.hosting, Colony: colony, Pools: pools, Install: children.Install, Log: n.log}).Run)
 		n.start((&agent.MemoryWatch{Reporter: n.hosting, Colony: n.commands.Registry(), Mount: mounts.Follow(), Log: n.log}).Run)
+		n.start(func(ctx context.Context) { build.Machine{NodeDir: n.path}.Sweep(ctx, n.commands.Registry(), n.log) })
 		resume := func(ctx context.Context, dir string) error {
 			_, err := children.Run(ctx, controller.Argument, "takes the steps of a change", dir)
 			return err

@@ -9,8 +9,9 @@
 //
 //  1. source, on a person's machine, lists the directory's files. It sends those that the colony
 //     lacks to a member. If the person agrees, provision/supply first installs the packages.
-//  2. deploy, on that member, stores them as a release, and has database create the application's
-//     database. It asks the leader for one change, and from then on only follows it.
+//  2. deploy, on that member, stores them as a release. It has database create the application's
+//     database, and build run its build. It asks the leader for one change, and from then on only
+//     follows it.
 //  3. controller, on the leader, validates the change, journals its steps, and stores the
 //     definitions.
 //  4. agent, in each daemon, follows the definitions. It pauses the application's requests, has
@@ -35,7 +36,7 @@
 // A package may import only those in the lines above its own. A test keeps that.
 //
 //	source, database, isolation   files, databases and users on one machine
-//	compose, release              what is built from the files
+//	build, compose, release       what is built from the files
 //	failover, forward, remote     where a service runs, and how it is reached
 //	controller                    changes, on the leader
 //	agent                         each machine's reconciliation

@@ -66,6 +66,9 @@ type Manifest struct {
 	Excluded []string `json:"excluded,omitempty"`
 	// Revises is the sum of the manifest of which this is a changed copy. It counts as a Base.
 	Revises string `json:"revises,omitempty"`
+
+	// Sources are the entries from before a build, from which it can run again.
+	Sources []Entry `json:"sources,omitempty"`
 }
 
 // Check refuses a manifest that Scan cannot have made.
@@ -85,6 +88,9 @@ func (m *Manifest) Check() error {
 		if !e.valid() {
 			return fmt.Errorf("%q cannot be replaced by a release", e.Path)
 		}
+	}
+	if m.IsBuilt() {
+		return m.Unbuilt().Check()
 	}
 	return nil
 }

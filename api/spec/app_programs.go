@@ -10,4 +10,4 @@ var StandIns = map[string]string{"python": "python3", "pip": "pip3"}
 
 // HasBuild reports whether the colony builds the release, which may then have programs that no
 // deploy has sent.
-func (s *AppSpec) HasBuild() bool { return false }
+func (s *AppSpec) HasBuild() bool { return s.Build != "" }

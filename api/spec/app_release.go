@@ -58,6 +58,8 @@ type AppSpec struct {
 	// Procfile says that each deploy reads its command, workers and migration from that file.
 	Procfile bool `json:"procfile,omitempty"`
 
+	// Build is the line that makes the release's files from its sources.
+	Build     string    `json:"build,omitempty" flag:"build"`
 	Migration Migration `json:"migration,omitzero"`
 
 	Options SiteOptions `json:"options,omitzero"`
@@ -82,6 +84,9 @@ type ReleaseRecord struct {
 
 	// Fronts are the sites whose front page must work, as it did before.
 	Fronts []string `json:"fronts,omitempty"`
+
+	// BuildInputs is a sum of all from which its files were built, including its variables.
+	BuildInputs string `json:"build_inputs,omitempty"`
 
 	Files string            `json:"files"` // the sum of its manifest
 	Spec  AppSpec           `json:"spec"`
@@ -111,7 +116,7 @@ func LoadRelease(ctx context.Context, colony registry.Client, app string, number
 	return r, err
 }
 
-// ReleaseEnvironment returns the variables of a release's programs. A person's own come last.
+// ReleaseEnvironment returns the Environment of a stored release.
 func ReleaseEnvironment(ctx context.Context, colony registry.Client, named Release) (map[string]string, error) {
 	a, err := LoadApp(ctx, colony, named.App)
 	if err != nil {
@@ -121,12 +126,17 @@ func ReleaseEnvironment(ctx context.Context, colony registry.Client, named Relea
 	if err != nil {
 		return nil, err
 	}
+	return r.Environment(&a), nil
+}
+
+// Environment returns the variables of the release's programs. A person's own come last.
+func (r *ReleaseRecord) Environment(a *App) map[string]string {
 	env := a.Database.Variables()
 	if r.Spec.Kind == CommandApp && r.Spec.Port != 0 {
 		env["PORT"] = strconv.Itoa(r.Spec.Port)
 	}
 	maps.Copy(env, r.Env)
-	return env, nil
+	return env
 }
 
 // CurrentRelease returns the live release of an application, or else its last good one. Errors:

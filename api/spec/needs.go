@@ -19,7 +19,7 @@ const (
 )
 
 // Interpreters are the first words of a command that a package of the distribution provides.
-var Interpreters = []string{"python3", "node", "npm", "ruby", "bundle"}
+var Interpreters = []string{"python3", "node", "npm", "ruby", "bundle", "composer"}
 
 // PHPDriver returns the need for PHP's extension that talks to a recipe's server.
 func PHPDriver(recipe string) string { return NeedPHP + "-" + recipe }

@@ -26,7 +26,7 @@ func addCommands(root *cobra.Command, o *options) {
 		command.Group{Title: "Measure and pay", Commands: []*cobra.Command{bench, newPrice(o), newPlan(o), newVM(o)}},
 		command.Group{Title: "More", Commands: []*cobra.Command{newDemo(o), command.NewVersion("honeyant", "honeyant", &o.json)}},
 	)
-	root.AddCommand(newHold(o), newContainer(o), newStandIn(o), newEcho(), newInstallRelease(o), newResumeChange(o), newConvert(o), newGuard(), newStartRecipe(), newRunJob(o), newInEnvelope(), newDatabaseStep(), newStartService(), explainOutage(newReceive(o)), newProbe(), newPackages(o), newRefresh())
+	root.AddCommand(newHold(o), newContainer(o), newStandIn(o), newEcho(), newInstallRelease(o), newResumeChange(o), newConvert(o), newGuard(), newStartRecipe(), newRunJob(o), newInEnvelope(), newInBuild(), newDatabaseStep(), newStartService(), explainOutage(newReceive(o)), newProbe(), newPackages(o), newRefresh())
 	price, _, _ := root.Find([]string{"price"})
 	price.AddCommand(priceSet(o))
 	complete(root, o)

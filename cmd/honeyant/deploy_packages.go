@@ -52,7 +52,7 @@ func (d *deployFlags) needs() []string {
 		kind = spec.ComposeApp
 	}
 	needs := spec.AppNeeds(kind, d.Command, d.Database)
-	if kind == spec.ComposeApp || len(d.Compose) > 0 && len(d.Command) == 0 { // its lines run in containers
+	if kind == spec.ComposeApp || len(d.Compose) > 0 && len(d.Command) == 0 && !d.HasBuild() { // its lines run in containers
 		return needs
 	}
 	return append(needs, spec.LineNeeds(d.lines()...)...)
@@ -61,6 +61,9 @@ func (d *deployFlags) needs() []string {
 // lines returns those for a shell that the flags give, or the Procfile of what may be a first deploy.
 func (d *deployFlags) lines() []string {
 	lines := slices.Collect(maps.Values(d.Workers))
+	if d.Build != nil {
+		lines = append(lines, *d.Build)
+	}
 	if d.Migrate != nil {
 		lines = append(lines, *d.Migrate)
 	}

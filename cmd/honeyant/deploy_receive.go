@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/build"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
@@ -51,6 +52,7 @@ func openColony(ctx context.Context, o *options) (*deploy.Colony, error) {
 	}
 	say := func(text string) { sayOnStderr(0)("", text) }
 	c := &deploy.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say, Print: compose.App.Print}
+	c.Builder = build.Machine{NodeDir: o.dir, Mounts: mounts, IsAbandoned: hasLostReader}
 	c.Rows = databaseLink{o, c.Mount}
 	c.Level, err = formatLevel(ctx, call)
 	return c, err

@@ -45,8 +45,8 @@ func checkEnv(r *spec.ReleaseRecord) error {
 	switch {
 	case len(text) > maxEnv:
 		return refusal("the environment may have %d KiB; put large values into files", maxEnv>>10)
-	case len(r.Env) > 0 && r.Spec.Kind == spec.StaticApp:
-		return refusal("static files have no environment; give the variables to their build")
+	case len(r.Env) > 0 && r.Spec.Kind == spec.StaticApp && !r.Spec.HasBuild():
+		return refusal("static files have no environment, unless they have a --build")
 	}
 	return nil
 }
@@ -73,9 +73,12 @@ func (a *Application) Try(ctx context.Context, next *spec.ReleaseRecord, how con
 	return a.run(ctx, next, next.Named(), how)
 }
 
-// stage stores a release, and gets its images.
+// stage builds and stores a release, and gets its images.
 func stage(ctx context.Context, a *Application, next *spec.ReleaseRecord, how controller.Request) error {
 	if err := checkContainers(ctx, a, next); err != nil {
+		return err
+	}
+	if err := buildRelease(ctx, a, next); err != nil {
 		return err
 	}
 	if err := checkStoredProgram(a, next); err != nil {
@@ -212,6 +215,7 @@ func (a *Application) WithEnv(set map[string]string, unset []string) (*spec.Rele
 		return nil, err
 	}
 	dotenv.Complete(next.Env, a.App.Database.Variables())
+	tellOfBuildingMigration(a, &next.Spec)
 	next.Unchanged = maps.Equal(next.Env, a.Current.Env)
 	if !next.Unchanged {
 		next.SetCause(spec.ReleaseCause{Kind: spec.VariablesRelease})

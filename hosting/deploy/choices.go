@@ -36,6 +36,7 @@ type choices struct {
 	ignoredFrom string // see manifest.Manifest
 
 	left     spec.Paths     // stay behind without being excluded
+	toBuild  spec.Paths     // are neither sent nor inherited, since the build makes them
 	settings []string       // the local settings among those, and the file of --env-file
 	unnamed  source.Unnamed // are offered, but refuse the deploy
 }

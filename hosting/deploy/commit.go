@@ -41,7 +41,7 @@ func gatherFor(a *Application, g *gathering, s *spec.AppSpec, r *source.Request)
 		g.code[name] = true
 		flags += " --code " + shell.Word(name)
 	}
-	if source.SettingsOf(a.App, *s, a.Mount).Has("build") {
+	if s.HasBuild() {
 		return g.gather(), nil
 	}
 	return nil, refusal("nothing was changed. The live release has these builds from a working directory, and the commit lacks them:%s\n"+

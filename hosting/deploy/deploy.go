@@ -77,9 +77,11 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err := a.choosePaths(r); err != nil {
 		return nil, err
 	}
+	picker{a}.leaveToBuild(r)
 	offered := *r
 	offered.Manifest = &manifest.Manifest{Entries: a.offered}
 	before := a.present()
+	offered.Build = new(buildLine(&before, r))
 	if err := chooseWay(a, &before, &offered); err != nil {
 		return nil, err
 	}
@@ -121,6 +123,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	next := &spec.ReleaseRecord{Spec: appSpec, Commit: r.Commit}
 	next.Env, err = a.variables(&appSpec, r.Database).choose(r)
 	if err != nil {
+		return nil, err
+	}
+	if err := settleBuild(a, next, r); err != nil {
 		return nil, err
 	}
 	if err := a.findPort(ctx, next, r); err != nil {
@@ -168,7 +173,7 @@ func (a *Application) checkMachines(ctx context.Context, appSpec *spec.AppSpec) 
 	if err := spec.HostingMachinesMethod.Query(ctx, a.Call, &machines); err != nil {
 		return err
 	}
-	lacking := spec.AllowedRoles{Sites: len(appSpec.Sites) > 0, Services: appSpec.Migration.Line != "" || hasService(appSpec.Kind) || len(appSpec.Workers) > 0}
+	lacking := spec.AllowedRoles{Sites: len(appSpec.Sites) > 0, Services: appSpec.HasBuild() || appSpec.Migration.Line != "" || hasService(appSpec.Kind) || len(appSpec.Workers) > 0}
 	for _, m := range machines {
 		lacking.Sites = lacking.Sites && !m.Report.Allowed.Sites
 		lacking.Services = lacking.Services && !m.Report.Allowed.Services

@@ -28,7 +28,7 @@ func (a *Application) chooseDotEnv(s *spec.AppSpec, r *source.Request) error {
 	switch {
 	case !s.DotEnv:
 	case s.Kind == spec.StaticApp:
-		return refusal("static files have no environment; leave --dotenv out")
+		return refusal("static files have no environment; leave --dotenv out. A build gets the variables of --env-file")
 	case s.Kind == spec.PHPApp && s.Private == source.Publish && (s.Public == "" || s.Public == "."):
 		return refusal("with --private publish, the site's directory is no place for secrets; add --private hide, or --dotenv=false")
 	case r.KeepDotEnv != nil && a.excluded.Match(source.EnvFile, false):
@@ -69,9 +69,11 @@ func (v *variables) tellOfDotEnv(r *source.Request, env map[string]string) {
 	case v.spec.DotEnv && len(hidden) > 0:
 		v.notice("The colony's own %s wins over that in .env. To use the file's: honeyant app env %s --unset %s",
 			spec.Listed(hidden), v.app.Name, strings.Join(hidden, ","))
-	case v.spec.DotEnv || v.spec.Kind == spec.StaticApp || len(hidden)+len(missing) == 0:
+	case v.spec.DotEnv || v.spec.Kind == spec.StaticApp && !v.spec.HasBuild() || len(hidden)+len(missing) == 0:
 	case r.Env != nil:
 		v.notice("Left out: .env. The variables come from --env-file.")
+	case len(hidden) == 0 && v.spec.Kind == spec.StaticApp:
+		v.notice("Left out: .env, so the build does not get its %s. To add its variables, use --env-file.", someOf(missing))
 	case len(hidden) == 0:
 		v.notice("Left out: .env, so the application does not get its %s. To add its variables, use --env-file. To deploy the file itself, add --dotenv.", someOf(missing))
 	case len(missing) == 0:

@@ -114,10 +114,11 @@ func (a sealer) rewriteFiles(ctx context.Context, next *spec.ReleaseRecord) erro
 		return err
 	}
 	defer tree.Close()
-	m, err := tree.Store.Manifest(next.Files)
+	whole, err := tree.Store.Manifest(next.Files)
 	if err != nil { // the trial tells of that, if it needs the store
 		return nil
 	}
+	m := editable(whole, next)
 	before, excluded := slices.Clone(m.Entries), m.Excluded
 	if a.goesBack {
 		picker(a).dropExcluded(m, cmp.Or(a.currentManifest(tree), &manifest.Manifest{}), next)
@@ -134,6 +135,9 @@ func (a sealer) rewriteFiles(ctx context.Context, next *spec.ReleaseRecord) erro
 	releases, err := a.Releases(ctx)
 	if err != nil {
 		return err
+	}
+	if m != whole && slices.Equal(before, m.Entries) { // the same sources need no new build
+		m = m.WithBuild(whole.Entries)
 	}
 	m.Revises = next.Files
 	text, sum := m.Encode()

@@ -68,6 +68,9 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 	if err != nil {
 		return err
 	}
+	if len(conflicts) == 0 && keepsBuilt(a, tree.Store, next, m, before) {
+		next.Files = a.Current.Files
+	}
 	compareRelease(a.Current, next, difference(before, m))
 	if next.Unchanged && !sameSpec(a.present(), next.Spec) {
 		forceRelease(next, "sites") // a name returns after `site rm`
@@ -109,16 +112,16 @@ func putText(store release.Store, text []byte, stored map[string]bool) error {
 	return store.Put(e, bytes.NewReader(text))
 }
 
-// currentManifest returns nil before the first release.
+// currentManifest returns what was deployed, without the build. It is nil before the first release.
 func (a *Application) currentManifest(tree *release.Tree) *manifest.Manifest {
 	if a.Current == nil {
 		return nil
 	}
 	m, err := tree.Store.Manifest(a.Current.Files)
 	if err != nil { // a person may have deleted the store
-		return tree.Manifest(a.Current.Files)
+		m = tree.Manifest(a.Current.Files)
 	}
-	return m
+	return m.Unbuilt()
 }
 
 // neededFiles returns the names in the store that the releases need, as far as their manifests can

@@ -24,6 +24,7 @@ type gathering struct {
 	excluded source.Patterns
 	fresh    source.Patterns // the exclusions that this deploy adds
 	left     spec.Paths      // what the directory has, and keeps to itself
+	toBuild  spec.Paths
 	code     spec.Paths
 	// lacksDotEnv says that the application wants its .env, and that the directory has none.
 	lacksDotEnv bool
@@ -69,7 +70,7 @@ func (g *gathering) staying(wasIgnored spec.Paths) func(name string) bool {
 	return func(name string) bool {
 		root := wasIgnored.Above(name)
 		switch {
-		case g.code.Covers(name), leftovers.Covers(name), g.left.Covers(name), fresh.Covers(name):
+		case g.code.Covers(name), leftovers.Covers(name), g.left.Covers(name), g.toBuild.Covers(name), fresh.Covers(name):
 			return false
 		case local[name] && !g.excluded.Spells(name) && !isForProduction(name):
 			return false

@@ -83,6 +83,9 @@ func (a wayBack) settleOn(ctx context.Context, m moment, releases []spec.Release
 		cause.BackTo = 0
 		code = fmt.Sprintf("as it was then. That release is no longer kept, so the application gets the command of release %d.", then.Number)
 	}
+	if !files.IsBuilt() { // the release that stands in may have a build
+		next.Spec.Build = ""
+	}
 	next.Files, next.Restored = sum, true
 	next.SetCause(cause)
 	variables := keepVariables(next, a.Current)
@@ -151,10 +154,14 @@ func (a wayBack) revive(ctx context.Context, past *release.SnapshotDir, files *m
 	var missing []string
 	err = release.Durably(tree.Store.Root, func() (err error) {
 		missing, err = past.Revive(ctx, files, tree.Store, stored)
+		if err == nil && files.IsBuilt() {
+			err = reviveSources(ctx, past, files, tree.Store, stored)
+		}
 		if err != nil {
 			return err
 		}
-		text, _ := files.Encode()
+		text, sum := files.Encode()
+		next.Files = sum
 		return putText(tree.Store, text, stored)
 	})
 	switch {

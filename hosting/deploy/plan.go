@@ -53,17 +53,22 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	if before != nil && slices.Equal(before.Entries, m.Entries) {
 		m.Replaces, m.Base = before.Replaces, before.Base
 	}
-	v, err := preview(tree, m)
+	expected := m
+	if next.Spec.HasBuild() && a.Current != nil {
+		expected = a.expectBuild(m, a.entriesOf(a.Current))
+	}
+	v, err := preview(tree, expected)
 	if err != nil {
 		return nil, nil, err
 	}
+	v.Conflicts = withoutBuilt(v.Conflicts, expected)
 	if err := (picker{a}).checkRemoved(v.Removed, r); err != nil {
 		return nil, nil, err
 	}
 	if a.Level >= feature.ManifestOrigins {
 		m.IgnoredFrom, m.Excluded = a.ignoredFrom, r.Checkout.Excluded
 	}
-	if page := path.Join(next.Spec.Public, "index.php"); next.Spec.Kind == spec.PHPApp && losesFrontPage(m, v, page) {
+	if page := path.Join(next.Spec.Public, "index.php"); next.Spec.Kind == spec.PHPApp && losesFrontPage(expected, v, page) {
 		err = loss.Loss{What: r.Source + " has no " + page + ", so the site would lose its front page.", Named: g.code.Covers(page),
 			Advice: "Check the directory. To remove that file, add --code " + page}.Check()
 	}
@@ -77,7 +82,7 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 		return nil, nil, err
 	}
 	if tree != nil && before != nil {
-		if err := checkUploads(a, tree.Dir, before, m, v.Removed); err != nil {
+		if err := checkUploads(a, tree.Dir, before, expected, v.Removed); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -85,18 +90,23 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	for _, line := range a.Summary.Lines(r.DryRun) {
 		a.Say(line)
 	}
+	tellOfUnsent(a, r)
 	if tree != nil {
 		picker{a}.tellOfExcludedData(tree, r)
 	}
 	if replacing {
 		replaced = v.Conflicts
 	}
-	return a.settleData(m, before, v.Data, next.Spec.Kind), replaced, nil
+	m = a.settleData(m, before, v.Data, next.Spec.Kind)
+	if next.Spec.HasBuild() {
+		a.addDataDirs(m)
+	}
+	return m, replaced, nil
 }
 
 func (c *choices) gathering(before *manifest.Manifest, s *spec.AppSpec, r *source.Request) *gathering {
 	g := &gathering{offered: c.offered, before: before, git: r.Checkout.Git, excluded: c.excluded, code: spec.PathsOf(c.roles.Code)}
-	g.fresh, g.left = c.fresh, c.left
+	g.fresh, g.left, g.toBuild = c.fresh, c.left, c.toBuild
 	g.lacksDotEnv = s.DotEnv && c.dotEnv == nil
 	if c.dotEnv != nil {
 		g.offered = append(slices.Clone(g.offered), c.dotEnvEntry())

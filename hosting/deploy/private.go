@@ -18,7 +18,7 @@ import (
 func (a *Application) choosePrivate(s *spec.AppSpec, r *source.Request) error {
 	if a.Current == nil && isGuess(s) && needsBuild(r.Manifest) {
 		return refusal("%s has a package.json and source code, which visitors could download. "+
-			"Build it, and name the result, such as --public dist. To publish all files as they are: --public .", r.Source)
+			"Name its build and the result, such as --build 'npm ci && npm run build' --public dist. To publish all files as they are: --public .", r.Source)
 	}
 	switch {
 	case hasService(s.Kind) && r.Private != "":

@@ -59,6 +59,9 @@ func (a wayBack) restore(ctx context.Context, next *spec.ReleaseRecord, order re
 	if err := a.keepDotEnv(ctx, next); err != nil {
 		return out, err
 	}
+	if err := buildRelease(ctx, a.Application, next); err != nil {
+		return out, err
+	}
 	if err := sealer(a).reviseFiles(ctx, next); err != nil {
 		return out, err
 	}

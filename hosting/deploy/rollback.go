@@ -58,6 +58,7 @@ func (a *Application) Rollback(ctx context.Context, w RollbackTarget, how contro
 	wasRestore := slices.ContainsFunc(releases, func(r spec.ReleaseRecord) bool { return r.Number == undone && r.Restored })
 	if !w.Data || next.Spec.Kind == spec.StaticApp && !wasRestore { // only a restore saves static files
 		back.warnOfKept(next.Files)
+		tellOfMigratedFiles(a, next)
 		if names := changedVariables(a.Current.Env, next.Env); len(names) > 0 {
 			a.Say(fmt.Sprintf("These variables are as in release %d again: %s.", target.Number, someOf(names)))
 		}
@@ -114,7 +115,7 @@ func (a wayBack) returnTo(ctx context.Context, target *spec.ReleaseRecord) (*spe
 	next := &spec.ReleaseRecord{Files: target.Files, Spec: a.present(), Env: target.Env}
 	next.SetCause(spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: target.Number})
 	next.Spec.Public, next.Spec.Command = target.Spec.Public, target.Spec.Command
-	next.Spec.Workers = target.Spec.Workers
+	next.Spec.Workers, next.Spec.Build = target.Spec.Workers, target.Spec.Build
 	next.Spec.Checks = target.Spec.Checks
 	next.Commit = target.Commit
 	if next.Spec.Kind == spec.ComposeApp { // its variables belong to the way in which they are passed on
@@ -154,7 +155,8 @@ func (a wayBack) warnOfKept(sum string) {
 	if err != nil {
 		return
 	}
-	if paths, _ := tree.Conflicts(m); len(paths) > 0 {
+	paths, _ := tree.Conflicts(m)
+	if paths = withoutBuilt(paths, m); len(paths) > 0 {
 		a.Say("These files stay as the application has written them:" + listPaths(paths))
 	}
 }

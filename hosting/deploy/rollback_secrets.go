@@ -66,6 +66,7 @@ func (a wayBack) keepDotEnv(ctx context.Context, next *spec.ReleaseRecord) error
 	if err != nil || live == nil {
 		return err
 	}
+	files = editable(files, next)
 	earlier, _ := files.Find(source.EnvFile)
 	present, isDeployed := live.Find(source.EnvFile)
 	if earlier.SameContent(present) || earlier.Path != "" && earlier.IsDir() || isDeployed && present.IsDir() {

@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/build"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/release"
@@ -36,6 +37,8 @@ type Colony struct {
 	Say     func(string) // progress
 	// Rows completes the snapshots of a database. It may be nil.
 	Rows RowSaver
+	// Builder runs the builds. A command without one can make only releases that need none.
+	Builder build.Machine
 	// Print is compose.App.Print. It may be nil.
 	Print func(app compose.App, ctx context.Context, dir string) ([]byte, error)
 }

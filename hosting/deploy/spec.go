@@ -6,6 +6,7 @@ package deploy
 import (
 	"cmp"
 	"io"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -43,6 +44,9 @@ func completeSpec(s spec.AppSpec, r *source.Request) (spec.AppSpec, error) {
 	if len(r.Command) > 0 {
 		s.Command = r.Command
 	}
+	if r.Build != nil {
+		s.Build = *r.Build
+	}
 	if r.Changed != "" {
 		s.KeepChanged = r.Changed == source.Keep
 	}
@@ -54,7 +58,7 @@ func completeSpec(s spec.AppSpec, r *source.Request) (spec.AppSpec, error) {
 	if kind == spec.PHPApp && s.Public == "" && !has(r.Manifest, "index.php") && has(r.Manifest, "public/index.php") {
 		s.Public = "public"
 	}
-	return s, checkSpec(&s, r)
+	return s, cmp.Or(checkBuild(&s), checkSpec(&s, r))
 }
 
 func kindOf(before spec.AppKind, r *source.Request) spec.AppKind {
@@ -103,8 +107,9 @@ func checkServed(s *spec.AppSpec, m *manifest.Manifest) error {
 		return refusal("name the site, such as --site example.org")
 	case s.Port != 0:
 		return refusal("--port is for a command or a Compose project")
+	case s.HasBuild() && fs.ValidPath(cmp.Or(s.Public, ".")): // the build may make it
 	case s.Public != "" && s.Public != "." && !(found && public.IsDir()):
-		return refusal("--public %s: the release has no such directory", s.Public)
+		return refusal("--public %s: the release has no such directory. If a build makes it, add --build 'COMMAND'", s.Public)
 	}
 	return nil
 }
@@ -119,9 +124,9 @@ func checkProgram(word string, r *source.Request) error {
 	switch {
 	case strings.ContainsAny(word, " ="):
 		return refusal("%q is no program. Write the command's words apart, or: -- sh -c 'LINE'. Variables go into --env-file", word)
-	case !isOwnProgram(word):
+	case !isOwnProgram(word), r.HasBuild():
 	case !found && !slices.ContainsFunc(r.Manifest.Entries, isAbove):
-		return refusal("%s has no %s; build or install it there first", r.Source, word)
+		return refusal("%s has no %s; build or install it there first, or add --build 'COMMAND'", r.Source, word)
 	case found && e.Target == "" && (e.IsDir() || e.Mode&0o100 == 0):
 		return refusal("%s cannot be started; run: chmod +x %s", word, shell.Word(path.Join(r.Source, word)))
 	}

@@ -26,24 +26,32 @@ func Provide(ctx context.Context, colony registry.Client, named spec.Release) (m
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(spec.DotEnvDir, named.App)
-	earlier, _ := os.ReadDir(dir) // first, so that a copy of a text that is stored meanwhile stays
-	texts, err := spec.LoadDotEnvs(ctx, colony, named.App)
-	if err != nil {
+	if err := ProvideDotEnvs(ctx, colony, named.App); err != nil {
 		return nil, err
+	}
+	return env, nil
+}
+
+// ProvideDotEnvs is the part of Provide that needs no stored release.
+func ProvideDotEnvs(ctx context.Context, colony registry.Client, name string) error {
+	dir := filepath.Join(spec.DotEnvDir, name)
+	earlier, _ := os.ReadDir(dir) // first, so that a copy of a text that is stored meanwhile stays
+	texts, err := spec.LoadDotEnvs(ctx, colony, name)
+	if err != nil {
+		return err
 	}
 	removeStale(dir, earlier, texts)
 	if len(texts) == 0 {
-		return env, nil
+		return nil
 	}
-	app, err := spec.LoadApp(ctx, colony, named.App)
+	app, err := spec.LoadApp(ctx, colony, name)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := writeDotEnvs(dir, app.UID, texts); err != nil {
-		return nil, fmt.Errorf("cannot provide its .env: %w", err)
+		return fmt.Errorf("cannot provide its .env: %w", err)
 	}
-	return env, nil
+	return nil
 }
 
 // removeStale also removes a directory, which Docker makes for a bind that is missing.

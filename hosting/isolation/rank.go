@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -42,10 +43,14 @@ func Measure(tenants []Tenant) []Usage {
 	var all []process
 	for _, pid := range pids {
 		p := proc.Of(pid)
+		owner := p.Owner()
+		if spec.IsOwnUser(owner) && isBuilding(p) { // its memory must not count against the live release
+			continue
+		}
 		status := p.Status()
 		// Mapped files can be dropped, and shared memory would count once for each process.
 		kib := int64(status.Number("RssAnon", 10) + status.Number("VmSwap", 10))
-		all = append(all, process{pid, int(status.Number("PPid", 10)), p.Owner(), kib << 10})
+		all = append(all, process{pid, int(status.Number("PPid", 10)), owner, kib << 10})
 	}
 	return sumUsage(tenants, all)
 }

@@ -31,6 +31,7 @@ type plan struct {
 	want    map[string]entry
 	brought map[string][]entry // by the releases that it may have
 	own     map[string]bool    // see state
+	built   map[string]bool    // the target's build has made these, so it replaces what is there
 	// returned are the application's versions that a later release has replaced.
 	returned []entry
 
@@ -59,6 +60,7 @@ const (
 func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
 	p := &plan{dir: t.Dir, target: target, digests: t.Digests, own: map[string]bool{}, fates: map[string]dirAction{}}
 	p.want, p.brought = make(map[string]entry, len(target.Entries)), make(map[string][]entry, len(target.Entries))
+	p.built = target.Built()
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
 	for _, name := range known.Own {
 		p.own[name] = true
@@ -192,6 +194,10 @@ func (p *plan) decide(name string) error {
 	}
 	if above == stays && err == nil {
 		left, err = p.leaveData(name, found)
+	}
+	if p.built[name] && found != nil && !found.IsDir() && !left { // the deploy has saved it; see Replaces
+		p.brought[name] = append(p.brought[name], *found)
+		delete(p.own, name)
 	}
 	switch {
 	case err != nil:

@@ -92,8 +92,14 @@ func (r *Request) entryOf(file string) string {
 	return ""
 }
 
+// HasBuild reports whether the request names a build.
+func (r *Request) HasBuild() bool { return r.Build != nil && *r.Build != "" }
+
 // checkScript spares a start that would fail with "No such file or directory".
 func (r *Request) checkScript() error {
+	if r.HasBuild() { // it may replace the file
+		return nil
+	}
 	if !strings.Contains(r.Command[0], "/") || !filepath.IsLocal(r.Command[0]) || LeadsOutside(r.Source, r.Command[0]) {
 		return nil
 	}

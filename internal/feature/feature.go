@@ -110,6 +110,8 @@ const (
 
 	Conversion = 9 // the colony closes what older releases have left open
 
+	Builds = 9 // a release may have a build, and its manifest the sources
+
 	TypedCauses = 9 // a release and a bucket's problem have a field for what their texts say
 
 	Commits = 9 // a release may name the commit that has its files

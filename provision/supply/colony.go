@@ -52,7 +52,7 @@ func appNeeds(ctx context.Context, colony registry.Client, name string, number i
 	if s.Kind == spec.ComposeApp { // its lines run in containers
 		return needs, nil
 	}
-	lines := append(slices.Collect(maps.Values(s.Workers)), s.Migration.Line)
+	lines := append(slices.Collect(maps.Values(s.Workers)), s.Build, s.Migration.Line)
 	return append(needs, spec.LineNeeds(lines...)...), nil
 }
 

@@ -62,6 +62,7 @@ var items = map[string]item{
 	"python3":  {packages: []string{"python3"}, extras: []string{"ca-certificates"}, signs: program("python3")},
 	"node":     {packages: []string{"nodejs"}, extras: []string{"ca-certificates"}, signs: program("node")},
 	"npm":      {packages: []string{"npm"}, extras: []string{"git"}, signs: program("npm")},
+	"composer": {packages: []string{"composer"}, extras: []string{"ca-certificates", "git", "unzip"}, signs: program("composer")},
 	"ruby":     {packages: []string{"ruby"}, signs: program("ruby")},
 	"bundle":   {packages: []string{"bundler"}, extras: []string{"build-essential", "ruby-dev"}, signs: program("bundle")},
 }
