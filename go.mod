@@ -27,6 +27,7 @@ require (
 	github.com/hashicorp/raft v1.8.0
 	github.com/jedib0t/go-pretty/v6 v6.8.3
 	github.com/minio/xxml v0.0.3
+	github.com/moby/patternmatcher v0.6.1
 	github.com/moby/sys/mountinfo v0.8.0
 	github.com/netresearch/go-cron v0.15.1
 	github.com/rclone/gofakes3 v0.0.12

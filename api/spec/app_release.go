@@ -34,6 +34,8 @@ type AppSpec struct {
 	Port     int      `json:"port,omitempty"`
 	Command  []string `json:"command,omitempty"`
 	Internal bool     `json:"internal,omitempty"`
+	// Dockerfile says that the project is made of that file alone. Its Port is then a free one.
+	Dockerfile bool `json:"dockerfile,omitempty" flag:"dockerfile"`
 	// AskedPort is --port of a Compose project. Port follows from it and the project's files.
 	AskedPort int `json:"asked_port,omitempty"`
 	// These three are those of its service.

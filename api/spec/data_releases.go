@@ -21,6 +21,8 @@ type ImageUse struct {
 	Number int               `json:"number"`
 	Files  string            `json:"files"`
 	Images map[string]string `json:"images"` // keys of DataRecord.Images, by the names in the project
+	// Arguments is the sum of the variables with which a lone Dockerfile was built.
+	Arguments string `json:"arguments,omitempty"`
 }
 
 // Preparation asks the service's machine to get the images of a release that is not live yet, or
@@ -48,6 +50,13 @@ func (r *DataRecord) UseOf(release Release) (images map[string]string) {
 		}
 	}
 	return images
+}
+
+// BuiltFor is UseOf for a release that may need other build arguments than one with its files.
+func (r *DataRecord) BuiltFor(release Release, arguments string) map[string]string {
+	differs := func(u ImageUse) bool { return u.Number != release.Number && u.Arguments != arguments }
+	fitting := DataRecord{Uses: slices.DeleteFunc(slices.Clone(r.Uses), differs)}
+	return fitting.UseOf(release)
 }
 
 // NoteUse stores the images of a release, and forgets those of the oldest. The one that has started

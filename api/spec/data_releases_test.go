@@ -14,7 +14,7 @@ func numbered(n int) Release {
 }
 
 func noteBuilt(r *DataRecord, n, services int) {
-	use, pins := ImageUse{n, numbered(n).Files, map[string]string{}}, map[string]PinnedImage{}
+	use, pins := ImageUse{Number: n, Files: numbered(n).Files, Images: map[string]string{}}, map[string]PinnedImage{}
 	sum := strings.Repeat("a", 64)
 	for i := range services {
 		name := fmt.Sprint("built for service", i)

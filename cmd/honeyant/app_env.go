@@ -59,7 +59,8 @@ func appEnv(o *options) *cobra.Command {
 				if !a.IsLive() {
 					return keepForNextDeploy(ctx, o, a, next)
 				}
-				return tryRelease(ctx, o, a, func() (deploy.Outcome, error) { return a.Try(ctx, next, controller.Request{}) })
+				try := func() (deploy.Outcome, error) { return a.Try(ctx, next, controller.Request{}) }
+				return tryRelease(ctx, o, a, func() (deploy.Outcome, error) { return withImageBuild(ctx, o, a, next, try) })
 			})
 		},
 	}

@@ -45,7 +45,7 @@ func newDeploy(o *options) *cobra.Command { return new(deployFlags).command(o) }
 func (d *deployFlags) command(o *options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "deploy DIR [flags] [-- COMMAND [ARGUMENT...]]", Short: "Put an application live, or its next version",
-		Long: "Deploys the application in DIR: a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent, and of what git ignores only dependencies, builds and what you name. " +
+		Long: "Deploys the application in DIR: a Dockerfile, a Compose project, a program that COMMAND starts, a PHP application or static files. Only changed files are sent, and of what git ignores only dependencies, builds and what you name. " +
 			"The colony remembers the flags, so later deploys need only DIR. A " + source.SettingsFile + " in DIR may hold them too. " + command.KeepSiteHelp + "\n\n" +
 			"Requests wait until the new release passes its health check. If the release exits or answers with errors, the colony rolls it back, even after this command has ended. " +
 			"A deploy keeps the files that the application has written, its databases, and the paths named with --data. See: honeyant help guides/deploy",
@@ -73,11 +73,12 @@ func (d *deployFlags) command(o *options) *cobra.Command {
 	f.StringVar(&d.revision, "commit", "", "deploy DIR as this `REVISION` of its git repository has it, such as HEAD, with nothing of the working directory")
 	f.StringVar(&d.target, "target", "", "deploy the target of this `NAME` in DIR's "+source.SettingsFile+", such as staging")
 	f.StringSliceVar(&d.Sites, "site", nil, "add a host name at which visitors reach the application; may be repeated, and honeyant site rm removes one")
-	f.IntVar(&d.Port, "port", 0, "port on which the application listens, if it ignores the environment variable PORT (default: a free one, or the one in compose.yaml)")
+	f.IntVar(&d.Port, "port", 0, "port on which the application listens, if it ignores the environment variable PORT (default: a free one, or the one in the Dockerfile or compose.yaml)")
 	definePortFlags(f, &d.openPort, &d.AllowFrom)
 	f.BoolVar(&d.PHP, "php", false, "run the application with each machine's PHP-FPM")
 	f.BoolVar(&d.UseProcfile, "procfile", false, "run the program in DIR's Procfile (default: if nothing else in DIR says how it runs)")
 	f.BoolVar(&d.UseCompose, "compose", false, "run DIR's Compose project (default: if nothing else in DIR says how it runs)")
+	f.BoolVar(&d.UseDockerfile, "dockerfile", false, "build DIR's Dockerfile, and run that image (default: if nothing else in DIR says how it runs)")
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
 	f.StringVar(&d.Database, "db", "", "give the application its own database: postgres or mariadb")
 	f.BoolVar(&d.install, installFlag, false, "install the packages that the application needs on the machines (default: ask on a terminal)")
@@ -126,7 +127,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	given := cmd.Flags().Changed
 	switch {
 	case d.countWays(d.Command) > 1:
-		return errors.New("give either --php, --procfile, --compose or a command")
+		return errors.New("give either --php, --procfile, --compose, --dockerfile or a command")
 	case given("port") && (d.Port < 1 || d.Port > spec.MaxServicePort):
 		return fmt.Errorf("--port %d: want 1 to %d", d.Port, spec.MaxServicePort)
 	case given("db") && d.Database != "postgres" && d.Database != "mariadb":

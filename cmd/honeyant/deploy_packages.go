@@ -47,6 +47,8 @@ func (d *deployFlags) needs() []string {
 	switch {
 	case d.PHP:
 		kind = spec.PHPApp
+	case d.runsDockerfile():
+		kind = spec.ComposeApp
 	case len(d.Command) > 0 || d.Public != "" || len(d.Compose) == 0:
 	case d.UseCompose, d.install, len(d.Sites) > 0 && len(d.Ways()) == 1:
 		kind = spec.ComposeApp
@@ -56,6 +58,12 @@ func (d *deployFlags) needs() []string {
 		return needs
 	}
 	return append(needs, spec.LineNeeds(d.lines()...)...)
+}
+
+// runsDockerfile guesses only beside --site, since a live application may run in another way.
+func (d *deployFlags) runsDockerfile() bool {
+	isOpen := d.countWays(d.Command) == 0 && d.Public == "" && len(d.Sites) > 0
+	return d.UseDockerfile || isOpen && len(d.Checkout.Dockerfile) > 0 && len(d.DockerfileWays()) == 1
 }
 
 // lines returns those for a shell that the flags give, or the Procfile of what may be a first deploy.

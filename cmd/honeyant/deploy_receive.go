@@ -103,7 +103,9 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 	}
 	err = tryRelease(ctx, o, a, func() (deploy.Outcome, error) {
 		defer showMigration(ctx, o, a, next)()
-		return deploy.Deploy(ctx, a, next, how, databaseLink{o, a.Mount})
+		return withImageBuild(ctx, o, a, next, func() (deploy.Outcome, error) {
+			return deploy.Deploy(ctx, a, next, how, databaseLink{o, a.Mount})
+		})
 	})
 	if err == nil {
 		in.TellEntrances(findEntrances(ctx, a))

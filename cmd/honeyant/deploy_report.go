@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/remote"
+	"github.com/honeyant/honeyant/hosting/source"
 )
 
 // releaseReport is also the JSON of those commands.
@@ -200,9 +201,12 @@ func (r *releaseReport) tellOfFiles(ctx context.Context, a *deploy.Application, 
 		warnOfFiles(ctx, site)
 	}
 	tellOfHidden(ctx, r.Sites[0].Site, a.Mount)
-	if mark := a.ProjectMark(live); mark != "" {
+	if mark := a.ProjectMark(live); mark == source.Dockerfile {
+		printWarning("The site's directory is published as static files, so visitors can download all of it. " +
+			"To run its Dockerfile instead: honeyant app rm " + r.App + ", and deploy with --dockerfile. Or name the directory with the pages, such as --public dist.")
+	} else if mark != "" {
 		printWarning("The site's directory has a " + mark + ", so visitors can download a project's source. " +
-			"Name the directory with the pages, such as --public dist. If all is meant for visitors, give --public .")
+			"Name the directory with the pages, such as --public dist.")
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 
 // countWays counts the flags that say how the directory runs.
 func (d *deployFlags) countWays(words []string) (n int) {
-	for _, given := range []bool{d.PHP, d.UseProcfile, d.UseCompose, len(words) > 0} {
+	for _, given := range []bool{d.PHP, d.UseProcfile, d.UseCompose, d.UseDockerfile, len(words) > 0} {
 		if given {
 			n++
 		}

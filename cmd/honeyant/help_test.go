@@ -32,7 +32,7 @@ func TestHelpFindsWords(t *testing.T) {
 		"failures#conflicts": "Conflicts", "doc/guides/disaster.md": "After losing every machine", "node drain": "Copies the machine's data", "bench": "Measures in groups", "スマホ": "notices ", "lightsail": "renting ", "課金": "renting ",
 		"deleted a file": "deleted ", "undelete": "deleted ", "overwritten": "deleted ", "消した": "deleted ",
 		"tailscale": "wireguard ", "wireguard": "inside WireGuard", "vpn tunnel": "wireguard ", "mixed clouds": "clouds ", "cloud-init": "first boot", "user-data": "cloud-init ",
-		"docker": "Docker, Compose and Swarm", "compose": "docker ", "swarm": "docker ", "inotify": "Watching files",
+		"dockerfile": "Deploying a Dockerfile", "docker": "Docker, Compose and Swarm", "compose": "docker ", "swarm": "docker ", "inotify": "Watching files",
 		"databases": "Databases", "database": "databases ", "postgres": "databases ", "mariadb": "databases ", "mysql": "databases ", "redis": "databases ", "sqlite": "databases ",
 		"kubernetes": "Kubernetes", "k8s": "kubernetes ", "csi": "kubernetes ", "ReadWriteMany": "kubernetes ",
 		"minio": "Coming from MinIO", "gluster": "moving ", "glusterfs": "moving ", "migrate from nfs": "moving ", "witness": "Two stores and a witness", "laptop": "Laptops", "waits for its key": "encryption ",

@@ -171,7 +171,7 @@ func (hs *hostingSource) addReleases(ctx context.Context, a *availability.AppOve
 	_ = eachStored(ctx, hs.store, &availability.Colony{}, spec.ReleasePrefix(a.Name), func(_ registry.Entry, r spec.ReleaseRecord) { all = append(all, r) })
 	for _, r := range slices.Backward(all) {
 		if r.Number == a.Live {
-			a.Kind = r.Spec.Kind
+			a.Kind = r.Spec.ShownKind()
 		}
 		if r.Number == a.Live || len(a.Releases) < shownReleases {
 			a.Releases = append(a.Releases, availability.ReleaseOverview{Number: r.Number, Time: r.Time, Note: r.Note})

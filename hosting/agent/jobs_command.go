@@ -96,7 +96,7 @@ func (m *JobMachine) prepare(ctx context.Context, live spec.LiveApp, j *spec.Job
 		mark = "HONEYANT_JOB=" + j.JobID.String()
 	}
 	args := j.Command
-	if j.Worker {
+	if j.Worker && mark == "" { // an image need not have this machine's shell
 		args = isolation.WithShell(args)
 	}
 	cmd, err := host.Command(ctx, remote.Command{Target: remote.Target{App: j.App, Worker: j.Worker}, Args: args, Container: j.Container, Mark: mark})

@@ -42,7 +42,8 @@ type App struct {
 	Shared    []string            // the names in Env that each container gets
 	Translate func(string) string // makes a value fit for a container; may be nil
 	// These are as in spec.AppSpec.
-	AllVariables, InPlace bool
+	AllVariables, InPlace, Dockerfile bool
+	AskedPort                         int
 
 	// Logs is nil unless the containers are about to start.
 	Logs *Logs
@@ -57,6 +58,9 @@ type AppLine struct {
 	seen    map[string]string      // the variables that Compose sees
 	envLink string                 // the target of the release's .env, if that is a link
 	runDir  string                 // the directory in which the project runs
+
+	plan    *source.ImagePlan // only with a Dockerfile
+	printed []byte            // the same
 }
 
 // Line finds the Compose that this machine has. dir is an outline or a copy of the release, whose
@@ -70,6 +74,9 @@ func (a App) Line(ctx context.Context, dir string) (*AppLine, error) {
 }
 
 func (a App) line(dir string, program []string) (*AppLine, error) {
+	if a.Dockerfile {
+		return a.dockerfileLine(dir, program)
+	}
 	a.Env = maps.Clone(a.Env)
 	maps.DeleteFunc(a.Env, func(name, _ string) bool { return machineVariable.MatchString(name) || !plainName.MatchString(name) })
 	l := &AppLine{Line: Line{Dir: dir, program: program, flags: []string{"-p", source.ComposeName(a.Name)}}, app: a}
@@ -162,7 +169,11 @@ func (l *AppLine) Read(ctx context.Context, root string) (*Config, []byte, error
 		return nil, nil, err
 	}
 	config, err := l.decode(text)
-	return config, text, err
+	if err != nil {
+		return nil, nil, err
+	}
+	config.Arguments = l.argumentSum()
+	return config, text, nil
 }
 
 // From stores the result of Read in files whose names begin with stem. It returns a line that runs
@@ -170,7 +181,7 @@ func (l *AppLine) Read(ctx context.Context, root string) (*Config, []byte, error
 func (l *AppLine) From(dir, stem string, text []byte) (*Line, error) {
 	file, envFile := stem+".yaml", stem+".env"
 	whole := l.Line
-	whole.Dir = dir
+	whole.Dir, whole.input = dir, ""
 	whole.flags = []string{"-p", source.ComposeName(l.app.Name), "--project-directory", filepath.Clean(dir), "-f", file}
 	whole.up = []string{"--remove-orphans"} // a release may have dropped a service
 	if l.app.InPlace {
@@ -182,6 +193,10 @@ func (l *AppLine) From(dir, stem string, text []byte) (*Line, error) {
 
 // adapt works on nodes, since Compose 1 prints the string 1e3 so that it would become a number.
 func (l *AppLine) adapt(text []byte) ([]byte, error) {
+	if l.app.Dockerfile {
+		l.printed = text
+		return l.completeLone(nil)
+	}
 	var file yaml.Node
 	if err := yaml.Unmarshal(text, &file); err != nil || len(file.Content) == 0 {
 		return nil, errors.Join(errors.New("Compose has printed no project"), err)

@@ -40,6 +40,8 @@ type Config struct {
 
 	First bool     `yaml:"-"` // Compose 1 has read it
 	Sum   [32]byte `yaml:"-"` // of all its settings
+
+	Arguments string `yaml:"-"` // see spec.ImageUse
 }
 
 // Service is an entry of a project's file.
@@ -72,6 +74,8 @@ type Service struct {
 	Renews bool   `yaml:"-"` // each start pulls or builds the image
 	// Implied has the paths that need a volume although the file names none. The caller sets it.
 	Implied []string `yaml:"-"`
+	// Filled says that the caller has prepared those volumes, so the engine must not.
+	Filled bool `yaml:"-"`
 
 	disposable bool // its anonymous volumes cannot be, or are not to be, used again
 }
@@ -133,7 +137,7 @@ func (l *Line) print(ctx context.Context) ([]byte, error) {
 	defer cancel()
 	var out bytes.Buffer
 	cmd := l.Compose(ctx, "config")
-	cmd.Stdout = &out
+	cmd.Stdin, cmd.Stdout = strings.NewReader(l.input), &out
 	err := Run(cmd)
 	return out.Bytes(), err
 }

@@ -71,6 +71,15 @@ func (i *Image) SumOf(ctx context.Context, dir string) (string, error) {
 	return fmt.Sprintf("%x", hash.Sum(nil)), nil
 }
 
+// Export copies a directory of the image into one of the machine, unless the image lacks it.
+func (i *Image) Export(ctx context.Context, dir, into string) error {
+	err := i.open(ctx, func(ctx context.Context, c *Container) error { return c.Export(ctx, dir, into) })
+	if err == errAbsent {
+		return nil
+	}
+	return err
+}
+
 // open makes a container for a look, since the engine shows only the files of those.
 func (i *Image) open(ctx context.Context, look func(context.Context, *Container) error) error {
 	ctx, cancel := context.WithTimeout(ctx, readDeadline)

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,6 +29,7 @@ type Line struct {
 	program []string // up to Compose's own flags
 	flags   []string
 	up      []string // what follows "up"
+	input   string   // the project, if its file is "-"
 }
 
 // Parse returns nil for any other command, and for one that names another engine.
@@ -80,11 +82,11 @@ func (l *Line) Compose(ctx context.Context, args ...string) *exec.Cmd {
 	return l.Command(ctx, slices.Concat(enter, l.program, l.flags, args)...)
 }
 
-// Run returns an error with the command's last words.
+// Run returns an error with the command's last words. Its Stderr, if set, gets them too.
 func Run(cmd *exec.Cmd) error {
 	const longest = 300
 	var said bytes.Buffer
-	cmd.Stderr = &said
+	cmd.Stderr = io.MultiWriter(&said, cmp.Or(cmd.Stderr, io.Discard))
 	err := cmd.Run()
 	if err == nil {
 		return nil

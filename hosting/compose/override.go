@@ -44,7 +44,11 @@ func (c *Config) mounts(s *Service) []Mount {
 	for _, target := range slices.Sorted(slices.Values(s.Implied)) {
 		target = path.Join("/", target)
 		if !slices.Contains(taken, target) {
-			all = append(all, Mount{Type: "volume", Target: target})
+			m := Mount{Type: "volume", Target: target}
+			if s.Filled {
+				m.Volume = map[string]any{"nocopy": true}
+			}
+			all = append(all, m)
 			taken = append(taken, target)
 		}
 	}

@@ -114,7 +114,10 @@ func (a *Application) prepareImages(ctx context.Context, next *spec.ReleaseRecor
 		return nil
 	}
 	a.Say("Preparing its images...")
-	return supervisor.PrepareImages(ctx, a.Call, next.Named())
+	if err := supervisor.PrepareImages(ctx, a.Call, next.Named()); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	return nil
 }
 
 // prepareFiles copies while the live release still serves. A container's root could alter the copy.

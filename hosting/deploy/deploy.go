@@ -85,6 +85,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err := chooseWay(a, &before, &offered); err != nil {
 		return nil, err
 	}
+	if err := readDockerfile(a, &before, &offered, r); err != nil {
+		return nil, err
+	}
 	if err := readProcfile(a, &before, &offered); err != nil {
 		return nil, err
 	}

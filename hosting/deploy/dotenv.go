@@ -18,7 +18,7 @@ func (a *Application) chooseDotEnv(s *spec.AppSpec, r *source.Request) error {
 	if err := chooseLoose(a, s, r); err != nil {
 		return err
 	}
-	if s.Kind == spec.ComposeApp && a.Current == nil && !s.AllVariables {
+	if s.Kind == spec.ComposeApp && a.Current == nil && !s.AllVariables && !s.Dockerfile {
 		s.DotEnv = r.Env == nil // as with Compose's own --env-file
 	}
 	if r.KeepDotEnv != nil {
@@ -74,6 +74,8 @@ func (v *variables) tellOfDotEnv(r *source.Request, env map[string]string) {
 		v.notice("Left out: .env. The variables come from --env-file.")
 	case len(hidden) == 0 && v.spec.Kind == spec.StaticApp:
 		v.notice("Left out: .env, so the build does not get its %s. To add its variables, use --env-file.", someOf(missing))
+	case len(hidden) == 0 && v.spec.Dockerfile:
+		v.notice("Left out: .env, so the container does not get its %s. To add its variables, use --env-file.", someOf(missing))
 	case len(hidden) == 0:
 		v.notice("Left out: .env, so the application does not get its %s. To add its variables, use --env-file. To deploy the file itself, add --dotenv.", someOf(missing))
 	case len(missing) == 0:

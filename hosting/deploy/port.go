@@ -16,6 +16,9 @@ func (a *Application) findPort(ctx context.Context, next *spec.ReleaseRecord, r 
 	if s.Kind != spec.ComposeApp {
 		return nil
 	}
+	if s.Dockerfile {
+		return findImagePort(ctx, a, next, r)
+	}
 	project, err := readProject(ctx, a, next, r)
 	if err != nil {
 		return err

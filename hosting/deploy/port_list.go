@@ -86,7 +86,7 @@ func ServicePorts(dir string, s *spec.Service) ReachablePorts {
 // AppPorts surveys the live release of an application, by the files in its directory.
 func (c *Colony) AppPorts(ctx context.Context, s *spec.Service) (ReachablePorts, error) {
 	r, err := spec.LoadRelease(ctx, c.registry(), s.Release.App, s.Release.Number)
-	if err != nil || r.Spec.Kind != spec.ComposeApp {
+	if err != nil || r.Spec.Kind != spec.ComposeApp || r.Spec.Dockerfile {
 		return ReachablePorts{}, err
 	}
 	dir := c.Mount + s.Path

@@ -6,7 +6,6 @@ package deploy
 import (
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
@@ -16,9 +15,9 @@ import (
 )
 
 func (a *Application) choosePrivate(s *spec.AppSpec, r *source.Request) error {
-	if a.Current == nil && isGuess(s) && needsBuild(r.Manifest) {
+	if a.Current == nil && isGuess(s) && source.NeedsBuild(r.Manifest) {
 		return refusal("%s has a package.json and source code, which visitors could download. "+
-			"Name its build and the result, such as --build 'npm ci && npm run build' --public dist. To publish all files as they are: --public .", r.Source)
+			"Name its build and the result, such as --build 'npm ci && npm run build' --public dist", r.Source)
 	}
 	switch {
 	case hasService(s.Kind) && r.Private != "":
@@ -35,21 +34,13 @@ func (a *Application) choosePrivate(s *spec.AppSpec, r *source.Request) error {
 // isGuess reports whether a whole folder is published only because it has an index.html.
 func isGuess(s *spec.AppSpec) bool { return s.Kind == spec.StaticApp && s.Public == "" }
 
-// needsBuild reports whether a folder is a project whose pages do not work as they are.
-func needsBuild(m *manifest.Manifest) bool {
-	return has(m, "package.json") && slices.ContainsFunc(m.Entries, func(e manifest.Entry) bool {
-		compiled := slices.Contains([]string{".ts", ".tsx", ".jsx", ".vue", ".svelte"}, path.Ext(e.Path))
-		return strings.HasPrefix(e.Path, "vite.config.") || strings.HasPrefix(e.Path, "src/") && compiled
-	})
-}
-
 // ProjectMark returns a file which shows that a guess has published a project's folder, or "".
 func (a *Application) ProjectMark(r *spec.ReleaseRecord) string {
 	if !isGuess(&r.Spec) {
 		return ""
 	}
 	m := a.entriesOf(r)
-	for _, name := range []string{"package.json", "Dockerfile"} {
+	for _, name := range []string{source.Dockerfile, "package.json"} {
 		if has(m, name) {
 			return name
 		}

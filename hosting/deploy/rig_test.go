@@ -182,7 +182,7 @@ func (r *rig) propose(change controller.Request) {
 }
 
 // spelt gives files what a word cannot have.
-var spelt = strings.NewReplacer("DB:", "SQLite format 3\x00", ";", "\n")
+var spelt = strings.NewReplacer("DB:", "SQLite format 3\x00", ";", "\n", "␣", " ")
 
 // write takes pairs such as "index.php=1".
 func (r *rig) write(dir, files string) {

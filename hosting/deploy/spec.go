@@ -19,6 +19,7 @@ import (
 
 var kindNames = map[spec.AppKind]string{
 	spec.StaticApp: "static files", spec.PHPApp: "PHP", spec.CommandApp: "a command", spec.ComposeApp: "a Compose project",
+	spec.DockerfileApp: "the image of a Dockerfile",
 }
 
 // present returns the spec of the current release, without the sites that `site rm` has taken.
@@ -50,7 +51,9 @@ func completeSpec(s spec.AppSpec, r *source.Request) (spec.AppSpec, error) {
 	if r.Changed != "" {
 		s.KeepChanged = r.Changed == source.Keep
 	}
-	s.Port = cmp.Or(r.Port, s.Port)
+	if !s.Dockerfile { // else --port is inside the container
+		s.Port = cmp.Or(r.Port, s.Port)
+	}
 	s.Public = cmp.Or(r.Public, s.Public)
 	if kind == spec.ComposeApp {
 		s.AskedPort = cmp.Or(r.Port, s.AskedPort)
@@ -85,14 +88,14 @@ func checkSpec(s *spec.AppSpec, r *source.Request) error {
 	case s.Kind == spec.StaticApp && s.Public == "" && has(r.Manifest, "index.php"):
 		return refusal("%s has an index.php; add --php", r.Source)
 	case s.Kind == spec.StaticApp && s.Public == "" && !has(r.Manifest, "index.html"):
-		return refusal("%s has no index.html and no compose.yaml. Say how it runs, with --php or -- COMMAND. To publish files as they are: --public DIRECTORY, or --public .", r.Source)
+		return refusal("%s has no index.html, Dockerfile or compose.yaml. Say how it runs, with --php or -- COMMAND, or name the directory with its pages, such as --public dist", r.Source)
 	case s.Kind == spec.StaticApp && r.Database != "":
 		return refusal("static files cannot use a database; leave --db out")
 	case s.Kind == spec.StaticApp || s.Kind == spec.PHPApp:
 		return checkServed(s, r.Manifest)
 	case s.Public != "":
 		return refusal("--public is for static files and --php")
-	case s.Kind == spec.ComposeApp && len(r.Compose) == 0:
+	case s.Kind == spec.ComposeApp && len(r.Compose) == 0 && !s.Dockerfile:
 		return refusal("%s has no compose.yaml", r.Source)
 	case s.Kind == spec.CommandApp:
 		return checkProgram(s.Command[0], r)

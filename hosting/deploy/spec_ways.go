@@ -20,7 +20,7 @@ func namedKind(r *source.Request) spec.AppKind {
 		return spec.CommandApp
 	case r.PHP:
 		return spec.PHPApp
-	case r.UseCompose:
+	case r.UseCompose, r.UseDockerfile:
 		return spec.ComposeApp
 	}
 	return ""
@@ -29,7 +29,10 @@ func namedKind(r *source.Request) spec.AppKind {
 // chooseWay gives a first deploy the flag of its only sign. It lets stopped static files begin anew
 // as the kind that the request names.
 func chooseWay(a *Application, before *spec.AppSpec, r *source.Request) error {
-	named := namedKind(r)
+	if err := offerDockerfile(before, r); err != nil {
+		return err
+	}
+	named := shownKindOf(r)
 	switch {
 	case before.Kind == spec.StaticApp && named != "" && a.IsLive():
 		// Its sites would publish the program's files if the new release were taken back.
@@ -43,7 +46,7 @@ func chooseWay(a *Application, before *spec.AppSpec, r *source.Request) error {
 	case named != "" || r.Public != "":
 		return nil
 	}
-	ways := slices.DeleteFunc(r.Ways(), func(w source.Way) bool { return w.Flag == source.StaticFlag && needsBuild(r.Manifest) })
+	ways := slices.DeleteFunc(r.Ways(), func(w source.Way) bool { return w.Flag == source.StaticFlag && source.NeedsBuild(r.Manifest) })
 	switch {
 	case before.Kind == "" && len(ways) > 1:
 		return refusal("%w", &source.Undecided{Source: r.Source, Ways: ways})

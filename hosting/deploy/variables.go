@@ -96,6 +96,9 @@ func (v *variables) check(env map[string]string) error {
 		}
 		v.notice("Your variable PORT wins over --port %d in the application's environment. To remove it: honeyant app env %s --unset PORT", v.spec.Port, v.app.Name)
 	}
+	if port, set := env[portVariable]; set && v.spec.Dockerfile && v.spec.Port != 0 && port != strconv.Itoa(v.spec.AskedPort) {
+		v.notice("Your variable PORT does not count, because --port or the image decides where the container listens. To remove it: honeyant app env %s --unset PORT", v.app.Name)
+	}
 	own := slices.DeleteFunc(slices.Clone(spec.DatabaseVariables), func(name string) bool {
 		_, set := env[name]
 		return !set

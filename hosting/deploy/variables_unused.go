@@ -14,7 +14,7 @@ import (
 // TellOfUnused names the variables that were set and that no container of the next release gets.
 // It says nothing about a project that it cannot read.
 func TellOfUnused(ctx context.Context, a *Application, next *spec.ReleaseRecord, set map[string]string) {
-	if next.Spec.Kind != spec.ComposeApp || next.Spec.AllVariables || len(set) == 0 {
+	if next.Spec.Kind != spec.ComposeApp || next.Spec.AllVariables || next.Spec.Dockerfile || len(set) == 0 {
 		return
 	}
 	r := storedProject(a)

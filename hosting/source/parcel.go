@@ -54,6 +54,8 @@ type Request struct {
 
 	UseProcfile bool `json:"use_procfile,omitempty"`
 	UseCompose  bool `json:"use_compose,omitempty"`
+
+	UseDockerfile bool `json:"use_dockerfile,omitempty"`
 	// MayChoose says that the sender can ask a person how the directory runs. See Way.
 	MayChoose bool `json:"may_choose,omitempty"`
 

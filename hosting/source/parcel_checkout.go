@@ -35,6 +35,9 @@ type Checkout struct {
 	Procfile []byte `json:"procfile,omitempty"`
 	// Start is the start script of its PackageFile, if that starts a program.
 	Start string `json:"start,omitempty"`
+
+	Dockerfile   []byte `json:"dockerfile,omitempty"`
+	DockerIgnore []byte `json:"docker_ignore,omitempty"`
 }
 
 func (c *Checkout) readIgnoreFile(dir string) error {

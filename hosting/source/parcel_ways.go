@@ -30,4 +30,5 @@ func (s *Sender) takeWays(line string) bool {
 // omitWays leaves out what an older receiver would refuse, although no person has asked for it.
 func (r *Request) omitWays() {
 	r.MayChoose, r.Checkout.Start = false, ""
+	r.Checkout.Dockerfile, r.Checkout.DockerIgnore = nil, nil
 }

@@ -42,6 +42,7 @@ type Processes struct {
 func (c *Checkout) readPrograms(dir string) {
 	c.Procfile = readAtMost(filepath.Join(dir, Procfile), maxProcfile+1)
 	c.Start = private.StartScript(readAtMost(filepath.Join(dir, private.PackageFile), maxPackageFile))
+	c.readDockerfile(dir)
 }
 
 // readAtMost returns nil if the file cannot be read.

@@ -5,9 +5,11 @@ package source
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/private"
 )
@@ -23,16 +25,17 @@ type Way struct {
 
 // The flags of the ways that are no command.
 const (
-	ProcfileFlag = "--procfile"
-	ComposeFlag  = "--compose"
-	PHPFlag      = "--php"
-	StaticFlag   = "--public ."
+	ProcfileFlag   = "--procfile"
+	ComposeFlag    = "--compose"
+	DockerfileFlag = "--dockerfile"
+	PHPFlag        = "--php"
+	StaticFlag     = "--public ."
 )
 
 // Choose gives a request the flag of a way.
 func (r *Request) Choose(w Way) {
 	r.UseProcfile, r.UseCompose, r.PHP = w.Flag == ProcfileFlag, w.Flag == ComposeFlag, w.Flag == PHPFlag
-	r.Command = w.Command
+	r.UseDockerfile, r.Command = w.Flag == DockerfileFlag, w.Command
 	if !r.UseCompose {
 		r.Compose = nil
 	}
@@ -72,6 +75,15 @@ func (r *Request) Ways() (ways []Way) {
 		ways = append(ways, Way{Sign: "an index.html", Runs: "static files", Flag: StaticFlag})
 	}
 	return ways
+}
+
+// NeedsBuild reports whether a folder is a project whose pages do not work as they are.
+func NeedsBuild(m *manifest.Manifest) bool {
+	_, isProject := m.Find(private.PackageFile)
+	return isProject && slices.ContainsFunc(m.Entries, func(e manifest.Entry) bool {
+		compiled := slices.Contains([]string{".ts", ".tsx", ".jsx", ".vue", ".svelte"}, path.Ext(e.Path))
+		return strings.HasPrefix(e.Path, "vite.config.") || strings.HasPrefix(e.Path, "src/") && compiled
+	})
 }
 
 func (r *Request) offers(name string) bool {

@@ -47,9 +47,10 @@ func loadApp(ctx context.Context, s *Service, named spec.Release) (compose.App, 
 		return app, err
 	}
 	app.Opening = r.Spec.Opening()
-	if len(r.Spec.Sites) > 0 {
+	if len(r.Spec.Sites) > 0 || r.Spec.Dockerfile {
 		app.Port = r.Spec.Port
 	}
+	app.Dockerfile, app.AskedPort = r.Spec.Dockerfile, r.Spec.AskedPort
 	app.Shared, app.Translate = spec.DatabaseVariables, forContainers
 	app.AllVariables, app.InPlace = r.Spec.AllVariables, r.Spec.InPlace
 	app.Env, err = isolation.Provide(ctx, colony, named)
@@ -173,6 +174,9 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 	l.Args = line.Args()
 	l.Program, l.UserEnv = l.Args[0], line.Env
 	l.files = p.files
+	if app.Dockerfile {
+		l.lone = p.line
+	}
 	return line, p.config, nil
 }
 

@@ -1,5 +1,5 @@
 // This file builds an application's images from a local copy of the release, without its data. An
-// image is built once for a set of files unless it is lost, and pulled once for a name.
+// image is built once for its files and arguments unless it is lost, and pulled once for a name.
 
 package supervisor
 
@@ -28,6 +28,7 @@ type workshop struct {
 
 	line   *compose.Line // nil until the copy is needed
 	config *compose.Config
+	lone   *compose.AppLine // only with a Dockerfile
 
 	use  spec.ImageUse
 	pins map[string]spec.PinnedImage
@@ -70,6 +71,9 @@ func (w *workshop) read(ctx context.Context, app compose.App) error {
 		return err
 	}
 	w.config = p.config
+	if app.Dockerfile {
+		w.lone = p.line
+	}
 	w.line, err = p.line.From(w.copyDir(), w.runFile(".build"), p.text)
 	return err
 }
@@ -123,6 +127,7 @@ func copyEntry(store release.Store, e manifest.Entry, to *os.Root) error {
 
 // pin pulls or builds the images that have no pin yet.
 func (w *workshop) pin(ctx context.Context, config *compose.Config) error {
+	w.use.Arguments = config.Arguments
 	for _, builds := range []bool{true, false} { // a service may use what another builds
 		for _, name := range config.InOrder() {
 			service := config.Services[name]
@@ -132,7 +137,7 @@ func (w *workshop) pin(ctx context.Context, config *compose.Config) error {
 			}
 			key := named
 			if builds {
-				key = w.record.UseOf(w.release)[named]
+				key = w.record.BuiltFor(w.release, config.Arguments)[named]
 			}
 			pin, pinned := w.record.Images[key]
 			if pinned && builds && w.isLost(ctx, key, service.Tag, pin) {
@@ -189,9 +194,7 @@ func (w *workshop) obtain(ctx context.Context, name string, service *compose.Ser
 		verb = "build"
 	}
 	w.Say(fmt.Sprintf("Compose is to %s the image %s", verb, service.Tag))
-	cmd := w.line.Compose(ctx, verb, name)
-	cmd.Stdout = os.Stdout
-	if err := compose.Run(cmd); err != nil {
+	if err := w.runLogged(w.line.Compose(ctx, verb, name)); err != nil {
 		return nil, err
 	}
 	image, err := compose.FindImage(ctx, service.Tag)

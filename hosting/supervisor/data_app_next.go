@@ -135,7 +135,7 @@ func (k *DataWatch) getImages(ctx context.Context, named spec.Release) error {
 	if err := w.pin(ctx, w.config); err != nil {
 		return err
 	}
-	if err := w.checkHidden(ctx); err != nil {
+	if err := errors.Join(w.checkPort(ctx), w.checkHidden(ctx)); err != nil {
 		return err
 	}
 	return k.edit(ctx, func(r *spec.DataRecord) { r.NoteUse(w.use, w.pins) })

@@ -24,6 +24,7 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/host/proc"
@@ -45,6 +46,7 @@ type launch struct {
 	LowPort bool
 
 	files *manifest.Manifest // of a Compose application, unless it is read in place
+	lone  *compose.AppLine   // of one that has only a Dockerfile
 }
 
 // launched is the answer. The descriptors of markMounts come with it.

@@ -141,7 +141,11 @@ func (l *launch) inContainer(ctx context.Context, root *os.Root, spec *spec.AppS
 	if plainWords.MatchString(spec.Migration.Line) {
 		words = strings.Fields(spec.Migration.Line)
 	}
-	return slices.Concat(l.Args[:slices.Index(l.Args, "up")], []string{"run", "--rm", "-T", name}, words), nil
+	run := []string{"run", "--rm", "-T"}
+	if spec.Dockerfile { // an entry point may be the server itself, and no file could replace it
+		run, words = append(run, "--entrypoint", words[0]), words[1:]
+	}
+	return slices.Concat(l.Args[:slices.Index(l.Args, "up")], run, []string{name}, words), nil
 }
 
 // migratingContainer returns the one that was named, the only one, or the one with the port.

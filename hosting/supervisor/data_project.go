@@ -71,6 +71,9 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err != nil {
 		return err
 	}
+	if err := l.fitToImage(ctx, root, config); err != nil {
+		return err
+	}
 	override, err := config.Override(images.others, places)
 	if err != nil {
 		return err

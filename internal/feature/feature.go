@@ -116,5 +116,7 @@ const (
 
 	Commits = 9 // a release may name the commit that has its files
 
+	Dockerfiles = 9 // a release may run by a lone Dockerfile
+
 	InnerRoots = 9 // a mount may show a directory below the root of its FUSE connection
 )
