@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func TestGatewayOfTheColony(t *testing.T) {
 		t.Helper()
 		c.until(2*time.Minute, says, func() bool {
 			out, _ := c.try("honeyant", "site", "ls")
-			return strings.Contains(strings.Join(strings.Fields(out), " "), says)
+			return regexp.MustCompile(says).MatchString(strings.Join(strings.Fields(out), " "))
 		})
 		site("ls")
 	}
@@ -62,7 +63,7 @@ func TestGatewayOfTheColony(t *testing.T) {
 	first = c.property(gatewayUnit, "MainPID")
 	c.do("systemctl", "start", nodeUnit)
 	c.until(time.Minute, "the drive", uploads)
-	lists("1 of 1 internal")
+	lists(`1 of 1 \S+ internal`) // the column between them depends on this machine's DNS
 	if c.get() != "honey" || c.property(gatewayUnit, "MainPID") != first {
 		t.Errorf("the site answers %q, or the daemon has restarted the gateway", c.get())
 	}
