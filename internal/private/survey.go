@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -100,6 +102,7 @@ func (s *scan) list(dir string) []fs.DirEntry {
 		s.whole = false
 		return nil
 	}
+	f = withoutRoot(f)
 	defer f.Close()
 	d, ok := f.(fs.ReadDirFile)
 	if !ok {
@@ -112,6 +115,21 @@ func (s *scan) list(dir string) []fs.DirEntry {
 	s.entries += len(entries)
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	return entries
+}
+
+// withoutRoot takes a directory out of its os.Root, in which ReadDir would lstat each entry. On a
+// mount that is a request for each file, and the listing has the types anyway.
+func withoutRoot(dir fs.File) fs.File {
+	f, isFile := dir.(*os.File)
+	if !isFile {
+		return dir
+	}
+	fd, err := unix.FcntlInt(f.Fd(), unix.F_DUPFD_CLOEXEC, 0)
+	if err != nil {
+		return dir
+	}
+	_ = f.Close() // it was only opened
+	return os.NewFile(uintptr(fd), f.Name())
 }
 
 func (s *scan) judge(ctx context.Context, p string, kind fs.FileMode) {
