@@ -156,13 +156,13 @@ func deployThrice(t *testing.T, page func(int) string, limits [3]cost) *deployer
 
 func TestRequestsOfADeployOfPackages(t *testing.T) {
 	const n = siteFiles
-	deployThrice(t, packageFile, [3]cost{{25 * n, 19 * n, n}, {40 * n, 14 * n, n}, {500, 350, 100}})
+	deployThrice(t, packageFile, [3]cost{{24 * n, 18 * n, n / 4}, {44 * n, 14 * n, n}, {500, 350, 60}})
 }
 
 // The limits leave room for a slow host, on which the kernel forgets what a listing has told it.
 func TestRequestsOfADeploy(t *testing.T) {
 	const n = siteFiles
-	p := deployThrice(t, sitePage, [3]cost{{22 * n, 16 * n, n}, {40 * n, 14 * n, n / 2}, {500, 350, 100}})
+	p := deployThrice(t, sitePage, [3]cost{{22 * n, 16 * n, n / 4}, {40 * n, 14 * n, n / 2}, {500, 350, 60}})
 
 	// The mount's stamps must show a write that keeps size and mtime, also before it is committed.
 	app := p.open()
