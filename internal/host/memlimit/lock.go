@@ -22,9 +22,28 @@ func LockProgram() error {
 		return errors.New("/proc does not show where the program lies")
 	}
 	for _, m := range all {
-		if _, _, errno := unix.Syscall(unix.SYS_MLOCK, m[0], m[1]-m[0], 0); errno != 0 {
-			return errors.Join(os.NewSyscallError("mlock", errno), unix.Munlockall())
+		if err := (span{m[0], m[1]}).lock(); err != nil {
+			return errors.Join(err, unix.Munlockall())
 		}
+	}
+	return nil
+}
+
+// lockOnFault is MLOCK_ONFAULT.
+const lockOnFault = 1
+
+// lock only reads the pages. Plain mlock gives the process its own copy of each writable one, and
+// so serves only kernels before 5.14.
+func (s span) lock() error {
+	_, _, errno := unix.Syscall(unix.SYS_MLOCK2, s.from, s.to-s.from, lockOnFault)
+	if errno == 0 {
+		_, _, errno = unix.Syscall(unix.SYS_MADVISE, s.from, s.to-s.from, unix.MADV_POPULATE_READ)
+	}
+	if errno != 0 {
+		_, _, errno = unix.Syscall(unix.SYS_MLOCK, s.from, s.to-s.from, 0)
+	}
+	if errno != 0 {
+		return os.NewSyscallError("mlock", errno)
 	}
 	return nil
 }
