@@ -11,6 +11,7 @@
 //   - The owner's runner reports every 375 ms, and 125 ms after a failure. Each confirmed report
 //     lets the command run for 5.5 s from when it was sent.
 //   - A second process, the Guard, kills the command when that time is up or the runner dies.
+//     The time is kept in a timer of the kernel, so the guard sleeps until then.
 //   - After 6 s without a report from the owner's runner, the scheduler lets one other runner take
 //     the directory by force. A new leader counts from the first report that it gets.
 //   - A standby reports four times a second, unless the scheduler holds its answer (hold.go).

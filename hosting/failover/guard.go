@@ -25,7 +25,7 @@ import (
 const GuardArgument = "guard"
 
 // The guard's descriptors.
-const callerFD, lockFD = 3, 4
+const callerFD, lockFD, timerFD = 3, 4, 5
 
 // PassedFD is the descriptor of GuardSpec.Pass in the command. The guard has it after its own.
 const PassedFD = 4
@@ -69,7 +69,6 @@ const KilledCode = 128 + int(syscall.SIGKILL)
 
 // order is a message to the guard. Messages are in gob, since arguments need not be UTF-8.
 type order struct {
-	Extend time.Duration
 	Signal syscall.Signal
 	Stop   bool
 	Kill   bool
@@ -83,15 +82,27 @@ type message struct {
 
 // Guard is a command under a guard. One goroutine at a time may give it orders.
 type Guard struct {
-	orders  *gob.Encoder
-	started chan struct{}
-	ended   chan Outcome
+	orders     *gob.Encoder
+	permission permission
+	started    chan struct{}
+	ended      chan Outcome
 }
 
 // StartGuard runs the command for d, unless Extend is called. The guard and the command inherit
 // lock. The caller must have no other children: if the guard dies, all are killed.
 func StartGuard(s GuardSpec, lock *Lock, d time.Duration) (*Guard, error) {
-	began := time.Now()
+	permitted, err := newPermission(d)
+	if err != nil {
+		return nil, err
+	}
+	p, err := startGuard(s, lock, permitted)
+	if err != nil {
+		return nil, errors.Join(err, permitted.timer.Close())
+	}
+	return p, nil
+}
+
+func startGuard(s GuardSpec, lock *Lock, permitted permission) (*Guard, error) {
 	err := errors.Join(adoptOrphans(), lock.mark(true))
 	if err == nil && s.Down != "" {
 		err = lock.sync()
@@ -107,7 +118,7 @@ func StartGuard(s GuardSpec, lock *Lock, d time.Duration) (*Guard, error) {
 	defer theirs.Close()
 	// After an upgrade, the program on disk is another one. In a session of its own, the guard
 	// survives a signal to the caller's process group.
-	cmd := &exec.Cmd{Path: proc.Self.Program(), Args: []string{os.Args[0], GuardArgument}, ExtraFiles: []*os.File{theirs, lock.file},
+	cmd := &exec.Cmd{Path: proc.Self.Program(), Args: []string{os.Args[0], GuardArgument}, ExtraFiles: []*os.File{theirs, lock.file, permitted.timer},
 		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, SysProcAttr: &syscall.SysProcAttr{Setsid: true}}
 	if s.Passes {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, s.passed)
@@ -115,11 +126,11 @@ func StartGuard(s GuardSpec, lock *Lock, d time.Duration) (*Guard, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, ours.Close())
 	}
-	p := &Guard{orders: gob.NewEncoder(ours), started: make(chan struct{}), ended: make(chan Outcome, 1)}
+	p := &Guard{orders: gob.NewEncoder(ours), permission: permitted, started: make(chan struct{}), ended: make(chan Outcome, 1)}
 	p.send(s)
-	p.send(d - time.Since(began))
 	go func() {
 		defer ours.Close()
+		defer permitted.timer.Close()
 		var n message
 		for from := gob.NewDecoder(ours); from.Decode(&n) == nil && !n.Ended; {
 			close(p.started)
@@ -136,8 +147,8 @@ func StartGuard(s GuardSpec, lock *Lock, d time.Duration) (*Guard, error) {
 // send ignores errors: a guard that has gone has an outcome.
 func (p *Guard) send(message any) { _ = p.orders.Encode(message) }
 
-// Extend lets the command run for d from now on.
-func (p *Guard) Extend(d time.Duration) { p.send(order{Extend: max(d, 1)}) }
+// Extend lets the command run for d from now on, unless its time has run out.
+func (p *Guard) Extend(d time.Duration) { p.permission.extend(d) }
 
 // Signal passes a signal to the command. One that IsStopSignal reaches its descendants too, as with
 // Stop.

@@ -30,27 +30,29 @@ func GuardMain() error {
 	runtime.LockOSThread() // Pdeathsig comes when the thread that forked ends
 	syscall.CloseOnExec(callerFD)
 	syscall.CloseOnExec(lockFD)
+	syscall.CloseOnExec(timerFD)
 	// Signals count only if the caller passes them on. Children would inherit an ignored one.
 	signal.Notify(make(chan os.Signal, 1), append(slices.Clone(PassedSignals), syscall.SIGPIPE)...)
 	_ = syscall.SetNonblock(callerFD, true) // a read that blocks makes Go's monitor poll for 10 ms
+	_ = syscall.SetNonblock(timerFD, true)
 	caller, lock := os.NewFile(callerFD, "caller"), os.NewFile(lockFD, "lock")
 	defer runtime.KeepAlive(lock)
 	from, to := gob.NewDecoder(caller), gob.NewEncoder(caller)
 	var s GuardSpec
-	var d time.Duration
-	if cmp.Or(from.Decode(&s), from.Decode(&d)) != nil {
+	if from.Decode(&s) != nil {
 		return errors.New("only honeyant run starts this")
 	}
 	if s.Passes {
-		syscall.CloseOnExec(lockFD + 1)
-		s.passed = os.NewFile(lockFD+1, "passed")
+		syscall.CloseOnExec(timerFD + 1)
+		s.passed = os.NewFile(timerFD+1, "passed")
 	}
 	if err := adoptOrphans(); err != nil {
 		return err
 	}
-	w := &watch{until: time.Now().Add(d), orders: make(chan order), deaths: make(chan os.Signal, 1)}
+	w := &watch{permission: permission{os.NewFile(timerFD, "permission")}, orders: make(chan order), deaths: make(chan os.Signal, 1)}
 	signal.Notify(w.deaths, syscall.SIGCHLD)
 	go w.listen(from)
+	go w.expire()
 	out := w.run(s, lock, func() { _ = to.Encode(message{}) }) // listen notices a caller that has died
 	out.Stuck = !finish(s)
 	_ = to.Encode(message{Ended: true, Outcome: out}) // as above
@@ -59,10 +61,10 @@ func GuardMain() error {
 
 // watch is the state of the guard.
 type watch struct {
-	until  time.Time
-	orders chan order
-	deaths chan os.Signal
-	looks  chan []process // not nil while one is due
+	permission permission
+	orders     chan order
+	deaths     chan os.Signal
+	looks      chan []process // not nil while one is due
 }
 
 // event is an order, a deadline or the outcome of a look. It is empty after a child's end.
@@ -73,7 +75,7 @@ type event struct {
 }
 
 // look lists the descendants after a pause, unless that is due already. It takes long on a busy
-// machine, and must hold up neither a kill nor the orders, which would then extend too far.
+// machine, and must hold up neither a kill nor the orders.
 func (w *watch) look(pause time.Duration) {
 	if w.looks == nil {
 		looks := make(chan []process, 1)
@@ -94,6 +96,12 @@ func (w *watch) listen(from *gob.Decoder) {
 	}
 }
 
+// expire takes the end of the permission for an order to kill.
+func (w *watch) expire() {
+	w.permission.await()
+	w.orders <- order{Kill: true}
+}
+
 // next waits for an event, and reports whether the processes may go on. All of the guard's waits
 // are this one, so none outlasts the permission.
 func (w *watch) next(deadline <-chan time.Time) (e event, allowed bool) {
@@ -104,19 +112,14 @@ func (w *watch) next(deadline <-chan time.Time) (e event, allowed bool) {
 	case <-w.deaths:
 	case <-deadline:
 		e.late = true
-	case <-time.After(time.Until(w.until)):
 	}
 	// After a paused machine goes on, the command may die of an I/O error before the timer fires.
-	allowed = !e.Kill && time.Now().Before(w.until)
-	if allowed && e.Extend > 0 {
-		w.until = time.Now().Add(e.Extend)
-	}
-	return e, allowed
+	return e, !e.Kill && w.permission.holds()
 }
 
 // run returns when all processes have ended, or must be killed.
 func (w *watch) run(s GuardSpec, lock *os.File, started func()) Outcome {
-	if !time.Now().Before(w.until) { // a slow disk has used the time up
+	if !w.permission.holds() { // a slow disk has used the time up
 		return killed
 	}
 	helpers, out := w.up(s)
