@@ -31,7 +31,7 @@ func (b *Scheduler) Hold(ctx context.Context, r Report, owner Owner) {
 	select {
 	case <-changed:
 	case <-ctx.Done():
-	case <-time.After(untilNext(LongestHold)):
+	case <-time.After(worker.UntilNext(LongestHold)):
 	}
 }
 
@@ -51,11 +51,4 @@ func (b *Scheduler) endHold(r Report) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held[r.Node]--
-}
-
-// untilNext returns the time until the wall clock's next multiple of period. The daemons wake at
-// those of worker.Pulse anyway, and the leader checks its leadership then.
-func untilNext(period time.Duration) time.Duration {
-	now := time.Now()
-	return now.Truncate(period).Add(period).Sub(now)
 }

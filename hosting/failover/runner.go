@@ -356,7 +356,7 @@ func (t *tenure) follow(ctx context.Context, p Process) Outcome {
 			case answers <- a:
 			case <-ctx.Done():
 			}
-			pause = untilNext(ownerPace)
+			pause = worker.UntilNext(ownerPace)
 			if a.err != nil {
 				pause = retryPace
 			}

@@ -141,10 +141,7 @@ func (c *Candidate) watchSettings(ctx context.Context) {
 
 // untilCommonLook lets all services of a machine look at their files together. After each lookup,
 // the daemon watches the mount tables for some seconds.
-func untilCommonLook() time.Duration {
-	now := time.Now()
-	return now.Truncate(candidatePace).Add(candidatePace).Sub(now)
-}
+func untilCommonLook() time.Duration { return worker.UntilNext(candidatePace) }
 
 // settingsStamp changes with the files in which the recipes' servers have their settings.
 func (c *Candidate) settingsStamp() (stamp string) {

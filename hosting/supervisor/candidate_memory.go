@@ -7,7 +7,6 @@ import (
 	"context"
 	"maps"
 	"os"
-	"slices"
 
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/host/proc"
@@ -15,17 +14,7 @@ import (
 
 // Processes returns those of the service: the descendants of this one, and those in its containers.
 func (c *Candidate) Processes(ctx context.Context) []int {
-	stats, _ := proc.Stats() // then only the containers are known
-	children := map[int][]int{}
-	for pid, s := range stats {
-		children[s.Parent] = append(children[s.Parent], pid)
-	}
-	all := slices.Concat(children[os.Getpid()], c.Containers(ctx))
-	for i := 0; i < len(all); i++ {
-		all = append(all, children[all[i]]...)
-		delete(children, all[i])
-	}
-	return all
+	return proc.WithDescendants(append([]int{os.Getpid()}, c.Containers(ctx)...)...)[1:]
 }
 
 // gauge measures the memory of processes. That walks their page tables, which costs more than a

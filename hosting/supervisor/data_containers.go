@@ -11,6 +11,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 func (r *run) watchContainers(ctx context.Context) {
@@ -19,7 +20,7 @@ func (r *run) watchContainers(ctx context.Context) {
 		go r.serveImages(ctx)
 	}
 	var layers layerWatch
-	for wait.For(ctx, checkPace) == nil {
+	for wait.For(ctx, worker.Align(checkPace)) == nil {
 		if f := r.known(); k.line() == nil && f.client == "" && f.Unwatched == "" {
 			continue
 		}

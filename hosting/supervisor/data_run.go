@@ -20,11 +20,13 @@ import (
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/wait"
+	"github.com/honeyant/honeyant/internal/worker"
 )
 
 const (
-	// readPace is the time between reads of the writes. The kernel merges those to one file.
-	readPace = 250 * time.Millisecond
+	// readPace is the time between reads of the writes. The kernel merges those to one file. The
+	// runner wakes at these times anyway, for its reports.
+	readPace = worker.Pulse / 2
 	// saveDeadline bounds a try to record them.
 	saveDeadline = 10 * time.Second
 	// stampSlack allows for file systems with coarse times.
@@ -131,10 +133,11 @@ func (r *run) close() {
 func (r *run) watch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	reads, checks := time.Tick(readPace), time.Tick(checkPace)
+	reads, checks := time.NewTimer(worker.UntilNext(readPace)), worker.After(checkPace)
 	for {
 		select {
-		case <-reads:
+		case <-reads.C:
+			reads.Reset(worker.UntilNext(readPace))
 			r.read(ctx)
 			if r.known().began && r.data.record.Load().Move && !r.moving.Load() {
 				r.moving.Store(true)
@@ -144,6 +147,7 @@ func (r *run) watch() {
 			r.read(ctx) // until then, it counts as preparing
 			wait.Wake(r.data.Wake)
 		case <-checks:
+			checks = worker.After(checkPace)
 			r.read(ctx) // a file may only have been renamed
 			r.forgetDeleted(ctx)
 		case out := <-r.Guard.Ended():

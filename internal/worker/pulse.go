@@ -20,5 +20,11 @@ func Align(d time.Duration) time.Duration {
 	return now.Add(d).Round(Pulse).Sub(now)
 }
 
+// UntilNext returns the time until the wall clock's next multiple of period.
+func UntilNext(period time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(period).Add(period).Sub(now)
+}
+
 // After is time.After for Align(d).
 func After(d time.Duration) <-chan time.Time { return time.After(Align(d)) }
