@@ -64,6 +64,9 @@ func addCommands(root *cobra.Command, o *options) {
 	)
 }
 
+// residentRoot is for the processes of a service, which only a node has.
+func residentRoot([]string) *cobra.Command { return nil }
+
 // take removes some commands from a group, and returns them.
 func take(group *[]*cobra.Command, names ...string) (taken []*cobra.Command) {
 	for _, name := range names {

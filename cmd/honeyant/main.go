@@ -20,7 +20,10 @@ import (
 func main() {
 	p := program()
 	p.Root = func() *cobra.Command {
-		root := newRoot()
+		root := residentRoot(os.Args[1:])
+		if root == nil {
+			root = newRoot()
+		}
 		root.PersistentPreRunE = runOnColony // it passes on the arguments of the process
 		return root
 	}
@@ -57,6 +60,16 @@ func (o *options) console() console.Console { return console.Console{Dir: o.dir,
 const firstGroup = "Most used"
 
 func newRoot() *cobra.Command {
+	root, o := bareRoot()
+	addCommands(root, o)
+	root.SetHelpCommand(newHelp(root, o))
+	root.SetHelpCommandGroupID("More")
+	root.SetCompletionCommandGroupID("More")
+	return root
+}
+
+// bareRoot has the shared flags, and no commands.
+func bareRoot() (*cobra.Command, *options) {
 	o := &options{}
 	root := &cobra.Command{
 		Use:   "honeyant",
@@ -72,9 +85,5 @@ func newRoot() *cobra.Command {
 	root.PersistentFlags().StringVar(&o.dir, "dir", dir, "directory of this node ($HONEYANT_DIR)")
 	root.PersistentFlags().String(colonyFlag, "", "run over ssh on the colony of this `USER@HOST` ($"+colonyVariable+")")
 	root.PersistentFlags().BoolVar(&o.json, "json", false, "print JSON")
-	addCommands(root, o)
-	root.SetHelpCommand(newHelp(root, o))
-	root.SetHelpCommandGroupID("More")
-	root.SetCompletionCommandGroupID("More")
-	return root
+	return root, o
 }

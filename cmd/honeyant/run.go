@@ -65,6 +65,7 @@ func newRun(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			go memlimit.Trim(cmd.Context())
 			code, err := f.run(cmd.Context(), o, spec)
 			if err == nil && code != 0 {
 				return command.Silent(code)

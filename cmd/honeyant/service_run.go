@@ -30,6 +30,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/host/memlimit"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -44,6 +45,7 @@ func serviceRun(o *options) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT)
 			defer stop()
+			go memlimit.Trim(ctx)
 			err := o.standBy(ctx, args[0])
 			if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 				return nil
