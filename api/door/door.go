@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/meta/record"
 )
 
@@ -73,10 +74,17 @@ func Configured(dir *os.File) (bool, error) {
 	return value != "", err
 }
 
-// get reads an attribute that the colony answers; "" if there is none.
+// get reads an attribute that the colony answers; "" if there is none. f may be open with O_PATH,
+// which saves a directory two requests.
 func get(f *os.File, name string) (string, error) {
 	value := make([]byte, unix.PathMax)
-	n, err := ask("getxattr", f, func(fd int) (int, error) { return unix.Fgetxattr(fd, name, value) })
+	n, err := ask("getxattr", f, func(fd int) (int, error) {
+		n, err := unix.Fgetxattr(fd, name, value)
+		if err == unix.EBADF && fd >= 0 {
+			return unix.Getxattr(proc.Self.FD(fd), name, value)
+		}
+		return n, err
+	})
 	return string(value[:n]), err
 }
 

@@ -107,7 +107,7 @@ func Received(f *os.File, size int64) (int64, error) {
 
 // giveQuota gives a private folder the default quota of the directory above it, if there is one.
 func (v *View) giveQuota(name string) error {
-	above, err := v.OpenDir(path.Dir(name))
+	above, err := v.OpenFile(path.Dir(name), unix.O_PATH|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return err
 	}

@@ -17,12 +17,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
 const (
 	// StreamPrefix begins the name of an upload that cannot be resumed. See KeepAlive.
 	StreamPrefix = TempPrefix + "stream-"
+
+	// StreamPutPrefix is StreamPrefix for an upload that follows the rules of door.PutPrefix.
+	StreamPutPrefix = door.PutPrefix + "stream-"
 
 	heartbeat = time.Minute
 
@@ -96,7 +100,7 @@ func (v *View) examine(name string, found *UnfinishedError) {
 
 // abandonedFile reports whether nobody will finish a temporary file.
 func abandonedFile(i fs.FileInfo, now time.Time) bool {
-	if !strings.HasPrefix(i.Name(), StreamPrefix) {
+	if !strings.HasPrefix(i.Name(), StreamPrefix) && !strings.HasPrefix(i.Name(), StreamPutPrefix) {
 		return Stale(i, now)
 	}
 	s := i.Sys().(*syscall.Stat_t)

@@ -3,7 +3,6 @@ package s3
 import (
 	"bytes"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
@@ -49,10 +50,23 @@ func prune(in *access.View, name string) (stays string, removed bool) {
 	return ".", true
 }
 
-// isEmpty spares most deletions the questions of checkPlain, which go to a colony's leader.
+// isEmpty spares most deletions the questions of checkPlain, which go to a colony's leader. It asks
+// for a few entries only, since package os would have a mount list hundreds for each deletion.
 func isEmpty(dir *os.File) bool {
-	_, err := dir.Readdirnames(1)
-	return err == io.EOF
+	var entries [2 * unix.NAME_MAX]byte // any one entry fits
+	for {
+		var n int
+		err := served.Call("readdir", dir.Name(), func() (err error) {
+			n, err = unix.ReadDirent(int(dir.Fd()), entries[:])
+			return err
+		})
+		if err != nil || n == 0 {
+			return err == nil
+		}
+		if _, names, _ := unix.ParseDirent(entries[:n], 1, nil); names > 0 { // it skips "." and ".."
+			return false
+		}
+	}
 }
 
 // tidy prunes a directory, and syncs the one that stays.

@@ -195,7 +195,7 @@ func (b bucketDir) mark(name string, r record) error {
 // seal gives a written file its record, and publishes it.
 func (b bucketDir) seal(f *served.StagedFile, r *record, name func(served.StoreWhole) error) error {
 	// A time that was set stays. That of the last write moves when a colony commits the bytes.
-	if err := b.root.Chtimes(f.Temp, time.Time{}, time.Now()); err != nil {
+	if err := f.SetModTime(time.Now()); err != nil {
 		return err
 	}
 	info, err := f.Stat()

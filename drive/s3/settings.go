@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/honeyant/honeyant/drive/access"
 )
 
@@ -22,12 +24,12 @@ const (
 
 // text is nil if the bucket has no such setting.
 func (s setting) text(bucket *access.View) ([]byte, error) {
-	dir, err := bucket.OpenDir(".")
+	dir, err := bucket.OpenFile(".", unix.O_PATH|unix.O_DIRECTORY, 0) // that costs a mount no request
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close()
-	return attribute(dir, "", string(s))
+	return attribute(dir, ".", string(s))
 }
 
 // load leaves v as it is if the bucket has no such setting.

@@ -4,6 +4,7 @@ package served
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -68,14 +69,19 @@ func (d *Dir) Open() (*os.Root, error) {
 	return os.OpenRoot(d.path)
 }
 
+// open returns a descriptor of the path alone, which costs a mount no request. Its statx bypasses
+// the kernel's cache, so that a file system that hangs does so here, under enterDeadline.
 func (d *Dir) open() (*os.File, error) {
-	dir, err := os.OpenFile(d.path, os.O_RDONLY|unix.O_DIRECTORY, 0)
+	dir, err := os.OpenFile(d.path, unix.O_PATH|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return nil, err
 	}
-	info, err := dir.Stat()
+	var info unix.Statx_t
+	err = Call("statx", d.path, func() error {
+		return unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH|unix.AT_STATX_FORCE_SYNC, unix.STATX_BASIC_STATS, &info)
+	})
 	if err == nil {
-		err = d.checkMounted(dir, uint64(info.Sys().(*syscall.Stat_t).Dev))
+		err = d.checkMounted(dir, unix.Mkdev(info.Dev_major, info.Dev_minor))
 	}
 	if err != nil {
 		dir.Close()
@@ -113,7 +119,12 @@ func (d *Dir) checkMounted(dir *os.File, dev uint64) error {
 	if was != nil && was.colony && !now.colony {
 		return fmt.Errorf("the colony is not mounted at %s any more; mount it with: honeyant mount %s", d.path, d.path)
 	}
-	if !now.colony && isSealed(dir) { // a client that mirrors the directory would delete its files
+	readable, err := os.Open(proc.Self.FD(int(dir.Fd())))
+	if err != nil {
+		return &os.PathError{Op: "open", Path: d.path, Err: errors.Unwrap(err)}
+	}
+	defer readable.Close()
+	if !now.colony && isSealed(readable) { // a client that mirrors the directory would delete its files
 		return fmt.Errorf("the colony is not mounted at %s yet; see: honeyant status", d.path)
 	}
 	d.below.Store(now)
@@ -129,6 +140,13 @@ func isSealed(dir *os.File) bool {
 	}
 	names, err := os.ReadDir(dir.Name())
 	return err == nil && len(names) == 0
+}
+
+// InColony reports whether a file lies in the colony that the directory was in when it was last
+// served. It asks no file system.
+func (d *Dir) InColony(file os.FileInfo) bool {
+	below := d.below.Load()
+	return below != nil && below.colony && below.number == uint64(file.Sys().(*syscall.Stat_t).Dev)
 }
 
 // Look reports whether a colony is mounted at the directory. The error says why it cannot be

@@ -11,9 +11,13 @@ import (
 	"path"
 	"strings"
 	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/drive/access"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 // ErrBusy means that another request writes the file, or has just ended it.
@@ -77,6 +81,12 @@ func (f *StagedFile) CheckName() error {
 		return ErrBusy
 	}
 	return nil
+}
+
+// SetModTime sets the file's mtime. It needs no lookup of the hidden name.
+func (f *StagedFile) SetModTime(mtime time.Time) error {
+	times := []unix.Timespec{{Nsec: unix.UTIME_OMIT}, unix.NsecToTimespec(mtime.UnixNano())}
+	return Call("chtimes", f.Temp, func() error { return unix.UtimesNano(proc.Self.FD(int(f.Fd())), times) })
 }
 
 // Keep makes the bytes durable, and leaves the file where it is. The caller syncs its directory.

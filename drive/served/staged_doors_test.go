@@ -3,6 +3,8 @@ package served_test
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,11 +16,14 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	signer "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	sftpclient "github.com/pkg/sftp"
+	"golang.org/x/crypto/ssh"
 
 	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/collecting"
 	"github.com/honeyant/honeyant/drive/s3"
 	"github.com/honeyant/honeyant/drive/served"
+	"github.com/honeyant/honeyant/drive/sftp"
 	"github.com/honeyant/honeyant/drive/users"
 	"github.com/honeyant/honeyant/drive/web"
 	"github.com/honeyant/honeyant/drive/webdav"
@@ -75,6 +80,20 @@ func (c *client) s3(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
+func (c *client) sftp(name, content string) {
+	key := must(ssh.ParsePrivateKey(must(sftp.NewHostKey())))
+	must(users.AddSSHKey(c.users, "anna", ssh.MarshalAuthorizedKey(key.PublicKey())))
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	go sftp.New(c.dir.Files(), users.Open(c.users), key, slog.New(slog.DiscardHandler)).Serve(listener)
+	login := &ssh.ClientConfig{User: "anna", Auth: []ssh.AuthMethod{ssh.PublicKeys(key)}, HostKeyCallback: ssh.FixedHostKey(key.PublicKey())}
+	conn := must(ssh.Dial("tcp", listener.Addr().String(), login))
+	defer conn.Close()
+	f := must(must(sftpclient.NewClient(conn)).Create(name))
+	must(f.Write([]byte(content)))
+	c.refusal = f.Close()
+}
+
 func (c *client) link(w http.ResponseWriter, r *http.Request) error {
 	top := must(c.dir.Files().View(r.Context(), access.Visitor{}))
 	defer top.Close()
@@ -107,6 +126,8 @@ var ways = []struct {
 	store  func(*client)
 }{
 	{"WebDAV", false, tree{"pot/a": "new"}, func(c *client) { c.send(c.webDAV, "PUT /pot/a", "new") }},
+	{"WebDAV in one commit", true, tree{"pot/a": "new"}, func(c *client) { c.send(c.webDAV, "PUT /pot/a", "new") }},
+	{"WebDAV with a condition", true, tree{"pot/b": "new"}, func(c *client) { c.send(c.webDAV, "PUT /pot/b", "new", "If-None-Match", "*") }},
 	{"WebDAV into a new folder", false, tree{"pot/d/b": "new"}, func(c *client) {
 		c.send(c.webDAV, "MKCOL /pot/d", "")
 		c.send(c.webDAV, "PUT /pot/d/b", "new")
@@ -128,6 +149,8 @@ var ways = []struct {
 		etag := c.send(c.s3, "PUT /pot/a?partNumber=1&uploadId="+id, "new")
 		c.send(c.s3, "POST /pot/a?uploadId="+id, "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"+etag+"</ETag></Part></CompleteMultipartUpload>")
 	}},
+	// SFTP writes in place, so its path is a pattern: the file may be partial until it is closed.
+	{"SFTP", false, tree{"pot/[b]": "new"}, func(c *client) { c.sftp("pot/b", "new") }},
 	{"link", false, tree{"pot/a": "old", "pot/a (2)": "new"}, func(c *client) { c.send(c.link, "PUT /a", "new") }},
 	{"link, a piece", false, tree{partial: "new"}, func(c *client) { c.send(c.link, "POST /"+strings.Repeat("x", 22)+"/b"+half, "new") }},
 	{"restore of a file", false, tree{"pot/a": "old", trashed: "new"}, func(c *client) {

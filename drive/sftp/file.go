@@ -31,7 +31,7 @@ type file struct {
 	old     *oldVersion
 	patch   *patchedFile
 	written int64
-	parent  *os.File // of a new file, until its name is synced
+	parent  *os.File // of a new file outside a colony, until its name is synced
 	appends bool
 	dirty   bool
 	failed  error // of a sync; the system tells it only once
@@ -67,7 +67,8 @@ func (s *session) open(name string, flags int) (*file, error) {
 			return err
 		}
 		if f.opened, err = f.f.Stat(); err == nil && isNew {
-			if err = root.Adopt(name); err == nil {
+			// In a colony, the sync of a new file makes its name durable too.
+			if err = root.Adopt(name); err == nil && !s.dir.InColony(f.opened) {
 				f.parent, err = root.OpenDir(served.Parent(name))
 			}
 		}

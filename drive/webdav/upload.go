@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -52,7 +53,7 @@ func (t *tree) create(name string, perm os.FileMode) (*upload, error) {
 		perm = old.Mode().Perm() // who may not read the file may not read it while it comes either
 	}
 	u := &upload{t: t, name: name, old: old}
-	u.f, err = served.CreateStaged(t.root, served.Beside(name, access.StreamPrefix), perm)
+	u.f, err = served.CreateStaged(t.root, served.Beside(name, t.tempPrefix()), perm)
 	if err != nil {
 		return nil, err
 	}
@@ -62,6 +63,17 @@ func (t *tree) create(name string, perm os.FileMode) (*upload, error) {
 		return nil, u.Close()
 	}
 	return u, nil
+}
+
+// tempPrefix lets a colony store a plain PUT in one commit. A condition must hold until the rename
+// is durable, so the rename of any other upload waits for the leader.
+func (t *tree) tempPrefix() string {
+	h := t.r.Header
+	namesETag := strings.Contains(h.Get("If"), "[")
+	if t.r.Method != http.MethodPut || namesETag || len(h.Values("If-Match"))+len(h.Values("If-None-Match")) > 0 {
+		return access.StreamPrefix
+	}
+	return access.StreamPutPrefix
 }
 
 // expected returns the size of what is uploaded, -1 if unknown.
@@ -155,7 +167,7 @@ func (u *upload) finish() error {
 	}
 	// ownCloud's way to keep a file's time; rclone and others speak it.
 	if at, err := strconv.ParseFloat(u.t.r.Header.Get("X-OC-Mtime"), 64); err == nil && at >= 0 && at < latestTime && u.t.r.Method == http.MethodPut {
-		if err := u.t.root.Staging().Chtimes(u.f.Temp, time.Time{}, time.Unix(0, int64(at*1e9))); err != nil {
+		if err := u.f.SetModTime(time.Unix(0, int64(at*1e9))); err != nil {
 			return err
 		}
 		u.t.stamped = true
