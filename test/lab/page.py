@@ -21,7 +21,7 @@ PEERS = {
     'MooseFS': 'mfsmaster -v', 'GlusterFS': 'glusterfs --version', 'SeaweedFS': 'weed version',
     'PostgreSQL': 'pgbench --version', 'Caddy': 'go version -m bin/caddy | grep -w caddy/v2.v2', 'nginx': 'nginx -v', 'HAProxy': 'haproxy -v',
     'versitygw': 'go version -m "$(command -v versitygw)" | grep -w mod', 'rclone': 'rclone version',
-    'OpenSSH': 'ssh -V', 'nfs-ganesha': 'ganesha.nfsd -v', 'Samba': 'smbd --version',
+    'nfs-ganesha': 'ganesha.nfsd -v', 'Samba': 'smbd --version',
     'WordPress': 'dpkg-query -W wordpress', 'PHP': 'php -v', 'MariaDB': 'mariadbd --version',
 }
 Tables = dict[str, list[str]]  # the rows under each header; notes are under ''
@@ -54,7 +54,6 @@ PARTS = {
     'databases': Part(70, 'PostgreSQL', f"{COSTS} postgres && HONEYANT_SETTING='lazy_mtime = true' {COSTS} postgres"),
     'idle': Part(65, '', f'{COSTS} idle'),
     'gateway': Part(90, 'Caddy nginx HAProxy', 'python3 -B test/gateway/sidebyside.py --no-faults --seconds 1', '--rounds 1'),
-    'doors': Part(90, 'versitygw rclone OpenSSH', 'test/on-colony.sh test/doors/speed.sh'),
     'buckets': Part(80, 'versitygw rclone SeaweedFS', 'HONEYANT_PROGRAM=$PWD/bin/honeyant bin/buckets.test -test.run Speed'),
     'links': Part(80, 'versitygw rclone SeaweedFS', f'{STORAGE} links'),
     'nfs': Part(150, 'nfs-ganesha Samba', 'HONEYANT_NFS=yes unshare --net --pid --kill-child --mount-proc bin/nfs.test -test.run Speed'),

@@ -248,13 +248,18 @@ func printCompared(title, format string, figures []float64) {
 	fmt.Println()
 }
 
-// provenance names the program's commit, the host and the other programs.
-func provenance(plain, member *container) string {
-	t := plain.t
+// measuredOn names the program's commit and the host.
+func measuredOn(member *container) string {
+	t := member.t
 	commit := mustFind(t, `honeyant (?:\S+\+\d+\.)?(\S+)`, member.do("honeyant", "--version"))
 	processor := mustFind(t, `(?m)^(?:model name|CPU part)\s*: (.*)`, hostFile(t, "/proc/cpuinfo"))
 	kernel := mustFind(t, `^([\d.]+)`, hostFile(t, "/proc/sys/kernel/osrelease"))
-	line := fmt.Sprintf("Commit %s, %s; %d x %s, Linux %s", commit, time.Now().Format(time.DateOnly), runtime.NumCPU(), processor, kernel)
+	return fmt.Sprintf("Commit %s, %s; %d x %s, Linux %s", commit, time.Now().Format(time.DateOnly), runtime.NumCPU(), processor, kernel)
+}
+
+// provenance adds the other programs.
+func provenance(plain, member *container) string {
+	t, line := plain.t, measuredOn(member)
 	for _, p := range [][2]string{{"WordPress", "wordpress"}, {"PHP", "php8.2-fpm"}, {"MariaDB", "mariadb-server"}, {"nginx", "nginx"}} {
 		version := mustFind(t, `(\d+\.\d+\.\d+)`, plain.do("dpkg-query", "--show", "--showformat=${Version}", p[1]))
 		line += ", " + p[0] + " " + version
