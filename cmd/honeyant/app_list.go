@@ -205,7 +205,7 @@ func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, 
 	}
 	stayed := cmp.Or(l.Release, a.Worked) // the newest that has, among those still to be listed
 	for _, r := range slices.Backward(releases) {
-		l.Kind = r.Spec.Kind
+		l.Kind = r.Spec.ShownKind()
 		if r.Number == cmp.Or(l.Release, a.Worked) {
 			l.Loose = spec.LooseFlags(&a, &r.Spec)
 		}

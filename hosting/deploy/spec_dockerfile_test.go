@@ -60,10 +60,11 @@ func TestNoRefusalAdvisesToPublishTheSource(t *testing.T) {
 func TestAnApplicationKeepsItsDockerfile(t *testing.T) {
 	playUpgraded(t, func(r *rig) {
 		first := withSite
+		first.Workers = map[string]string{"mail": "./in-the-image"}
 		s := r.deploy(loneImage+"main.go=1 .env=KEY=1 .dockerignore=*.sql .gitignore=*.sql dump.sql=1", first).Release.Spec
 		r.runs(1, "main.go=1 .env= dump.sql=")
 		r.says("use --env-file", "!--dotenv")
-		if s.Kind != spec.ComposeApp || s.Port < firstFreePort || s.PortAccess != spec.PortClosed {
+		if s.Kind != spec.ComposeApp || s.Port < firstFreePort || s.PortAccess != spec.PortClosed || len(s.Workers) != 1 {
 			t.Errorf("it is %+v", s)
 		}
 		later := r.deploy(loneImage+webProject, source.Request{Port: 80}).Release.Spec

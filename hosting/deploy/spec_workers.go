@@ -93,13 +93,13 @@ func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
 		return nil
 	case s.Kind == spec.StaticApp:
 		return refusal("static files cannot have a worker; leave --worker out, or add a job: honeyant help jobs")
-	case s.Kind == spec.ComposeApp:
+	case s.Kind == spec.ComposeApp && !s.Dockerfile:
 		return refusal("a Compose project has its workers in its file; add a service there, and leave --worker out")
 	case len(all) > maxWorkers:
 		return refusal("an application can have %d workers; let one of them start several processes", maxWorkers)
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if err := checkWorker(name, all[name], r); err != nil {
+		if err := checkWorker(s, name, all[name], r); err != nil {
 			return err
 		}
 	}
@@ -107,12 +107,14 @@ func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
 	return nil
 }
 
-func checkWorker(name, line string, r *source.Request) error {
+func checkWorker(s *spec.AppSpec, name, line string, r *source.Request) error {
 	switch {
 	case !spec.IsAppName(name):
 		return refusal("the worker %q needs a name of up to 32 small letters, digits and inner hyphens", name)
 	case len(line) > maxWorkerLine:
 		return refusal("the command of the worker %s has more than %d bytes; put it into a script", name, maxWorkerLine)
+	case s.Dockerfile: // its program is in the image
+		return nil
 	}
 	if err := checkProgram(spec.LineCommand(line)[0], r); err != nil {
 		return refusal("the worker %s: %w", name, err)
