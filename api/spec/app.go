@@ -28,6 +28,11 @@ type App struct {
 	Roles   PathRoles `json:"roles,omitzero"`
 	Exclude []string  `json:"exclude,omitempty"` // lines as in a .gitignore
 
+	// CopyOf names the application of which it began as a copy. Copying is set until that command
+	// has ended. Both need level 9.
+	CopyOf  string `json:"copy_of,omitempty"`
+	Copying bool   `json:"copying,omitempty"`
+
 	// SharedTmp gives its processes the machine's /tmp. See app_stored.go.
 	SharedTmp bool `json:"-"`
 

@@ -57,6 +57,8 @@ type AppSpec struct {
 	Checks []string `json:"checks,omitempty"`
 	// Workers has their command lines, by name.
 	Workers map[string]string `json:"workers,omitempty"`
+	// WorkersOff keeps them from running. No deploy changes it, and it needs level 9.
+	WorkersOff bool `json:"workers_off,omitempty"`
 	// Procfile says that each deploy reads its command, workers and migration from that file.
 	Procfile bool `json:"procfile,omitempty"`
 

@@ -65,6 +65,7 @@ type Job struct {
 	Since    time.Time `json:"since"` // it has this schedule; nothing was due before
 
 	Container string `json:"container,omitempty"` // its name in a Compose file
+	Off       bool   `json:"off,omitempty"`       // it is never due; needs level 9
 }
 
 // CheckCommand refuses a line from a crontab, for which cron would have started a shell.
@@ -86,7 +87,8 @@ func LeaderTime(ctx context.Context, colony registry.Client) (now time.Time, err
 	return now, err
 }
 
-// AddJob stores a job, in the place of one with its name. A run that has begun goes on.
+// AddJob stores a job, in the place of one with its name. A run that has begun goes on,
+// and a job that is off stays so.
 func AddJob(ctx context.Context, colony registry.Client, j Job) error {
 	now, err := LeaderTime(ctx, colony)
 	if err != nil {
@@ -98,6 +100,7 @@ func AddJob(ctx context.Context, colony registry.Client, j Job) error {
 		if json.Unmarshal(stored, &old) == nil && old.Schedule == j.Schedule {
 			j.Since = old.Since // a run that is due stays so
 		}
+		j.Off = j.Off || old.Off
 		return json.Marshal(j)
 	})
 }

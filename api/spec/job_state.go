@@ -111,6 +111,9 @@ func (s *JobState) Advance(j *Job, when Schedule, now time.Time) (missed, due ti
 	if s.Request != nil && now.Sub(s.Request.At).Abs() > RunLate { // its command was killed
 		s.Request = nil
 	}
+	if j.Off {
+		return missed, due
+	}
 	s.Settled = s.believed(j, now)
 	for t := when.Next(s.Settled); !t.After(now); t = when.Next(latest(t, now.Add(-walked))) {
 		if now.Sub(t) <= RunLate && when.Next(t).After(now) {

@@ -19,6 +19,7 @@ type JobStatus struct {
 	Schedule string    `json:"schedule"`
 	Next     time.Time `json:"next,omitzero"`
 	Rests    bool      `json:"rests,omitempty"` // its application is not live
+	Off      bool      `json:"off,omitempty"`
 	Running  *JobRun   `json:"running,omitempty"`
 	Past     []JobRun  `json:"past,omitempty"` // the newest first
 }
@@ -58,11 +59,11 @@ func ListJobs(ctx context.Context, colony registry.Client, app string) ([]Listed
 // JudgeJob returns how a job fares, from the entry of its state.
 func JudgeJob(j *Job, state registry.Entry, live LiveApp, now time.Time) JobStatus {
 	s := DecodeJobState(state.Value)
-	status := JobStatus{JobID: j.JobID, Schedule: j.Schedule, Rests: live.Release.App == ""}
+	status := JobStatus{JobID: j.JobID, Schedule: j.Schedule, Rests: live.Release.App == "", Off: j.Off}
 	s.loseIfSilent(state.Modified, now)
 	when, err := ParseSchedule(j.Schedule)
 	switch {
-	case status.Rests:
+	case status.Rests, j.Off:
 	case err != nil:
 		s.record(JobRun{Result: RunMissed, Why: UnreadableSchedule(err)})
 	default:
@@ -105,7 +106,7 @@ func noMachine(live LiveApp) Problem {
 // person has stopped does not count.
 func (s *JobStatus) Trouble() *JobRun {
 	i := slices.IndexFunc(s.Past, func(r JobRun) bool { return r.Result != RunStopped })
-	if s.Rests || i < 0 || s.Past[i].Result == RunOK {
+	if s.Rests || s.Off || i < 0 || s.Past[i].Result == RunOK {
 		return nil
 	}
 	return &s.Past[i]
@@ -120,6 +121,8 @@ func (s *JobStatus) Summary() string {
 	switch {
 	case s.Running != nil:
 		return "runs on " + s.Running.Machine + " since " + ScheduleTime(s.Running.Began)
+	case s.Off:
+		return "off"
 	case s.Rests:
 		return "rests, since " + s.App + " is not live"
 	}

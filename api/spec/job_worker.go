@@ -74,8 +74,11 @@ func LoadWorkers(ctx context.Context, colony registry.Client, named Release) ([]
 	return r.Workers(), err
 }
 
-// Workers returns the release's, by name. They have no schedule.
+// Workers returns those that the release runs, by name. They have no schedule.
 func (r *ReleaseRecord) Workers() (all []Job) {
+	if r.Spec.WorkersOff {
+		return nil
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.Spec.Workers)) {
 		all = append(all, Job{JobID: JobID{App: r.App, Name: name, Worker: true}, Command: LineCommand(r.Spec.Workers[name])})
 	}

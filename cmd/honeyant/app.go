@@ -14,6 +14,6 @@ func newApp(o *options) *cobra.Command {
 		Example: "  honeyant app ls\n  honeyant app logs shop --follow\n  honeyant app rollback shop",
 	}
 	c.AddCommand(appList(o), appLogs(o), appExec(o), appEnv(o), appSettings(o), appPublish(o), appRestart(o), appRollback(o), appRemove(o))
-	c.AddCommand(appJob(o))
+	c.AddCommand(appCopy(o), appJob(o))
 	return c
 }

@@ -40,7 +40,7 @@ func appJob(o *options) *cobra.Command {
 		Long:    "A job has its application's user, directory and environment, and never runs twice at a time. See: honeyant help cron",
 		Example: "  honeyant app job add shop mail --schedule '*/5 * * * *' -- ./send-mail\n  honeyant app job ls",
 	}
-	c.AddCommand(appJobAdd(o), appJobList(o), appJobRun(o), appJobRemove(o))
+	c.AddCommand(appJobAdd(o), appJobList(o), appJobRun(o), appJobStart(o), appJobStop(o), appJobRemove(o))
 	return c
 }
 
@@ -113,6 +113,9 @@ func adviceOnJob(ctx context.Context, colony registry.Client, id spec.JobID) str
 	live, unlisted := spec.ListLiveApps(ctx, colony)
 	if _, found := live[id.App]; !found && unlisted == nil {
 		return "But the job is paused until " + id.App + " is deployed again."
+	}
+	if j, err := spec.LoadJob(ctx, colony, id); err == nil && j.Off {
+		return "But the job is off. To start it: " + spec.StartJobsCommand(id.App)
 	}
 	var machines []spec.Machine
 	err := spec.HostingMachinesMethod.Query(ctx, colony.Call, &machines)

@@ -156,6 +156,9 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 		if err != nil {
 			return nil, nil, err
 		}
+		if i := slices.IndexFunc(releases, func(r spec.ReleaseRecord) bool { return r.Number == l.Release }); i >= 0 {
+			l.Workers = append(l.Workers, offWorkers(&releases[i])...)
+		}
 		all = append(all, l)
 	}
 	return all, slices.DeleteFunc(v.All(), func(s deploy.ListedService) bool {

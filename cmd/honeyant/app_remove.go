@@ -12,6 +12,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 
 	"github.com/spf13/cobra"
 
@@ -62,8 +63,12 @@ func stopApp(ctx context.Context, o *options, colony *deploy.Colony, name string
 		if _, err := os.Lstat(a.Dir()); errors.Is(err, fs.ErrNotExist) { // as after a purge that was given up
 			return o.done(name + " has stopped, and its directory is gone.")
 		}
+		dir := "DIR"
+		if path.IsAbs(a.App.Source) { // a copy has none until its first deploy
+			dir = shell.Word(a.App.Source)
+		}
 		return o.done(command.Clean(fmt.Sprintf("%s has stopped. Its data stay in %s. To start it again: honeyant deploy %s --name %[1]s",
-			name, a.Dir(), shell.Word(a.App.Source))))
+			name, a.Dir(), dir)))
 	})
 }
 

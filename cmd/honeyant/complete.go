@@ -29,6 +29,7 @@ func complete(root *cobra.Command, o *options) {
 		"alerts plan": machinePlans, "price set": machinePlans, "price": planNames, "worker pause": workerNames, "worker resume": workerNames,
 		"snapshot rm": snapshotNames, "site rm": siteNames,
 		"app ls": appNames, "app logs": appNames, "app exec": appNames, "app env": appNames, "app publish": appNames, "app restart": appNames, "app rollback": appNames, "app rm": appNames,
+		"app copy": appNames, "app job start": appNames, "app job stop": appNames,
 		"app settings": appNames,
 		"alerts set":   fixed("ntfy=new\tmessages on your phone", "webhook=", "mail=", "ping=", "budget=", "disk=90%", "idle=3d", "traffic="),
 	} {

@@ -118,17 +118,18 @@ func runHere(cmd *cobra.Command, typed []string) error {
 	return pointToColony(cmd, opts, typed)
 }
 
-// relay sends the file of `app env` as the input, since the other machine cannot read it.
+// relay sends a file of variables as the input, since the other machine cannot read it.
 func relay(cmd *cobra.Command, opts fleet.Options, terminal bool, typed []string) (code int, _ error) {
-	if pathOf(cmd) != "app env" || !cmd.Flags().Changed("file") || cmd.Flag("file").Value.String() == "-" {
+	flag := map[string]string{"app env": "file", "app copy": "env-file"}[pathOf(cmd)]
+	if !cmd.Flags().Changed(flag) || cmd.Flag(flag).Value.String() == "-" {
 		return fleet.Run(cmd.Context(), opts, terminal, typed)
 	}
-	f, err := os.Open(cmd.Flag("file").Value.String())
+	f, err := os.Open(cmd.Flag(flag).Value.String())
 	if err != nil {
-		return 0, command.Usagef("--file: %w", err)
+		return 0, command.Usagef("--%s: %w", flag, err)
 	}
 	defer f.Close()
-	return fleet.Pipe(cmd.Context(), opts, f, os.Stdout, append(slices.Clone(typed), "--file=-")) // the last one counts
+	return fleet.Pipe(cmd.Context(), opts, f, os.Stdout, append(slices.Clone(typed), "--"+flag+"=-")) // the last one counts
 }
 
 // pointToColony makes a command that misses the daemon say how to run it on a member. Starting a

@@ -43,6 +43,17 @@ func TestAGoodRunEndsTheTroubleOfAFailedOne(t *testing.T) {
 	})
 }
 
+func TestAJobThatIsOffNeitherRunsNorMissesARun(t *testing.T) {
+	simulate(t, "*/20 * * * *", func(t *testing.T, w *world) {
+		w.must(spec.SwitchJobs(t.Context(), w.person, theJob.App, true))
+		w.until("45m")
+		w.wantTrouble(w.want("", ""), "")
+		w.must(spec.SwitchJobs(t.Context(), w.person, theJob.App, false))
+		w.until("1h10s")
+		w.wantTrouble(w.want("01:00", "ok"), "")
+	})
+}
+
 func TestARunIsLostWithItsMachineAndNotRepeated(t *testing.T) {
 	for name, fault := range map[string]func(*machine){
 		"dies":    (*machine).die,

@@ -55,6 +55,8 @@ type Request struct {
 	Version    string   `json:"version,omitempty"`    // for Convert
 	Snapshot   string   `json:"snapshot,omitempty"`   // for Save and Prepare
 	MayEmpty   bool     `json:"may_empty,omitempty"`  // for Prepare: volatile tables may lose their rows
+	// From is for Prepare and Switch: the database in the snapshot, if it is another.
+	From *spec.AppDatabase `json:"from,omitempty"`
 
 	In  io.Reader `json:"-"` // what follows the request on standard input
 	Out io.Writer `json:"-"`
@@ -133,7 +135,10 @@ func Serve(ctx context.Context, dir string, r Request) (err error) {
 	j := &job{Request: r, name: r.Database.Name, dir: dir, startsOn: "the snapshot"}
 	j.scratch = scratchPrefix(dir, j.name) + r.Attempt
 	named := r.Step == Ensure || r.Step == Measure || r.Step == Share || plainAttempt.MatchString(r.Attempt)
-	if !named || !plainName.MatchString(j.name) || !plainPassword.MatchString(r.Database.Password) {
+	isPlain := func(j *job) bool {
+		return plainName.MatchString(j.name) && plainPassword.MatchString(j.Database.Password)
+	}
+	if !named || !isPlain(j) || !isPlain(j.original()) {
 		return errors.New("the record of the database is damaged")
 	}
 	j.recipe, err = RecipeForApps(r.Database.Recipe)

@@ -165,6 +165,15 @@ type Restore struct {
 // restore of the same database fail. After a success, the caller must call Discard. mayEmpty
 // accepts a snapshot that lacks the rows of volatile tables.
 func (c *Client) Prepare(ctx context.Context, db *spec.AppDatabase, snapshot string, mayEmpty bool) (*Restore, error) {
+	r, err := c.prepare(ctx, db, nil, snapshot, mayEmpty)
+	if err != nil && !errors.Is(err, errServerRemoved) {
+		return nil, fmt.Errorf("the database cannot go back to the snapshot %s, and is unchanged by this try: %w", snapshot, err)
+	}
+	return r, err
+}
+
+// prepare reads another database from the snapshot, unless from is nil.
+func (c *Client) prepare(ctx context.Context, db, from *spec.AppDatabase, snapshot string, mayEmpty bool) (*Restore, error) {
 	server, err := c.server(ctx, db)
 	if err != nil {
 		return nil, err
@@ -177,12 +186,12 @@ func (c *Client) Prepare(ctx context.Context, db *spec.AppDatabase, snapshot str
 	var remark strings.Builder
 	if err == nil {
 		prepare := request(Prepare, server, db, r.attempt)
-		prepare.Snapshot, prepare.MayEmpty, prepare.Out = snapshot, mayEmpty, &remark
+		prepare.From, prepare.Snapshot, prepare.MayEmpty, prepare.Out = from, snapshot, mayEmpty, &remark
 		err = c.Send(ctx, server, prepare)
 	}
 	if err != nil {
 		_ = c.Discard(ctx, db) // the next restore clears up too
-		return nil, fmt.Errorf("the database cannot go back to the snapshot %s, and is unchanged by this try: %w", snapshot, err)
+		return nil, err
 	}
 	if remark.Len() > 0 {
 		c.Say(remark.String())

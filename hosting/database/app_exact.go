@@ -61,7 +61,7 @@ func (c *Client) removeSavedRows(db *spec.AppDatabase) error {
 
 // savedRows names the file in a server's directory, or in a copy of it.
 func (j *job) savedRows(dir string) string {
-	return filepath.Join(dir, fmt.Sprintf("%s%s%.8x", j.name, savedInfix, sha256.Sum256([]byte(j.Snapshot))))
+	return filepath.Join(dir, fmt.Sprintf("%s%s%.8x", j.original().name, savedInfix, sha256.Sum256([]byte(j.Snapshot))))
 }
 
 func (j *job) hasSavedRows() bool {

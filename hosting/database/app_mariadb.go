@@ -84,15 +84,17 @@ func (m mariaDBApp) prepare(ctx context.Context) error {
 		return err
 	}
 	return m.withScratch(ctx, server, syscall.SIGKILL, s.admin(), func() error {
-		if err := s.finishLoad(ctx); err != nil {
+		from := mariaDBApp{m.original()}.server(m.scratch, "scratch")
+		if err := from.finishLoad(ctx); err != nil {
 			return err
 		}
-		return m.readSnapshot(ctx, s)
+		return m.readSnapshot(ctx, from, s)
 	})
 }
 
-// readSnapshot makes the dump, and tries it on the scratch server.
-func (m mariaDBApp) readSnapshot(ctx context.Context, s mariaDBServer) error {
+// readSnapshot dumps one database of the scratch server, and tries that dump in a second one, which
+// is the same for a restore.
+func (m mariaDBApp) readSnapshot(ctx context.Context, s, trial mariaDBServer) error {
 	options, err := s.admin().with("--raw", "--default-character-set=utf8mb4").ask(ctx, s.fill(mariaDBCharset))
 	if err != nil {
 		return err
@@ -100,7 +102,7 @@ func (m mariaDBApp) readSnapshot(ctx context.Context, s mariaDBServer) error {
 	if options == "" {
 		return errNotInSnapshot
 	}
-	if err := m.checkMemoryTables(ctx, s); err != nil {
+	if err := (mariaDBApp{s.job}).checkMemoryTables(ctx, s); err != nil {
 		return err
 	}
 	password, err := s.lockOut(ctx)
@@ -111,19 +113,21 @@ func (m mariaDBApp) readSnapshot(ctx context.Context, s mariaDBServer) error {
 	if err != nil {
 		return err
 	}
-	err = m.dump(func(out io.Writer) error {
-		return errors.Join(writeText(out, options+"\n"), s.reader(password).dump(ctx, out, m.copySavedRows))
-	})
+	dump := func(out io.Writer) error { return s.reader(password).dump(ctx, out, m.copySavedRows) }
+	if m.From != nil {
+		dump = adopting(ctx, dump)
+	}
+	err = m.dump(func(out io.Writer) error { return errors.Join(writeText(out, options+"\n"), dump(out)) })
 	if err != nil {
 		return err
 	}
-	if err := s.load(ctx, m.dumpFile()); err != nil {
+	if err := trial.load(ctx, m.dumpFile()); err != nil {
 		return err
 	}
-	if err := s.admit(ctx, password); err != nil { // the load has changed it
+	if err := trial.admit(ctx, password); err != nil { // the load has changed it
 		return err
 	}
-	return m.verify(ctx, s.reader(password), want)
+	return m.verify(ctx, trial.reader(password), want)
 }
 
 // scratchServer does not read my.cnf, which may name the running server's files.

@@ -172,10 +172,11 @@ type postgresSnapshot struct {
 }
 
 func (p postgresApp) prepare(ctx context.Context) error {
-	past, err := p.readSnapshot(ctx)
+	past, err := postgresApp{p.original()}.readSnapshot(ctx)
 	if err != nil {
 		return err
 	}
+	past.settings = strings.ReplaceAll(past.settings, p.original().name, p.name)
 	if err := p.provideStaging(ctx, past.extensions); err != nil {
 		return err
 	}
@@ -207,7 +208,11 @@ func (p postgresApp) prepare(ctx context.Context) error {
 }
 
 func (p postgresApp) restoreAsOwner(ctx context.Context, arguments []string) error {
-	load := p.asOwner("pg_restore", p.name+".new").with("--exit-on-error", "--no-owner").with(arguments...)
+	load := p.asOwner("pg_restore", p.name+".new").with("--exit-on-error", "--no-owner")
+	if p.From != nil { // they name the other application's user and its guests
+		load = load.with("--no-privileges")
+	}
+	load = load.with(arguments...)
 	for began := time.Now(); ; {
 		err := load.tell(ctx, "")
 		if !isShareUsedUp(err) || time.Since(began) > roomDeadline {

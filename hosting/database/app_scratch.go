@@ -103,7 +103,7 @@ func (j *job) explain(err error, ended <-chan struct{}, said *lastWords) error {
 
 // dumpFile is opened anew by each reader. A copy is renamed before it is removed, so a dump that
 // can be opened was made of a whole copy.
-func (j *job) dumpFile() string { return filepath.Join(j.scratch, j.name+".dump") }
+func (j *job) dumpFile() string { return filepath.Join(j.scratch, j.original().name+".dump") }
 
 // dump lets write fill dumpFile.
 func (j *job) dump(write func(io.Writer) error) error {

@@ -122,10 +122,27 @@ func (r *rig) story(rich, proof, want string) (shop *spec.AppDatabase) {
 	if r.client(blog, shop.Name).tell(ctx, "select 1;") == nil {
 		t.Error("the restored database is open to others")
 	}
+	r.copiesADatabase(shop, proof, want)
 	if out, _ := exec.Command("grep", "-rlF", shop.Password, r.server.Dir).Output(); len(out) > 0 {
 		t.Errorf("the password is in %s", out)
 	}
 	return shop
+}
+
+// copiesADatabase fills another application's from the snapshot of shop's.
+func (r *rig) copiesADatabase(shop *spec.AppDatabase, proof, want string) {
+	ctx := r.t.Context()
+	staging, err := r.EnsureBeside(ctx, "staging", shop)
+	check(r.t, err)
+	check(r.t, r.Fill(ctx, staging, shop, "before"))
+	r.isClean()
+	guestIsLeftOut := strings.NewReplacer("7 3 t", "7 3 f")
+	r.own(staging, proof, guestIsLeftOut.Replace(want))
+	r.own(staging, "update t set n = n + 8; select n from t;", "9")
+	r.own(shop, "select n from t;", "1")
+	if r.client(staging, shop.Name).tell(ctx, "select 1;") == nil || r.client(shop, staging.Name).tell(ctx, "select 1;") == nil {
+		r.t.Error("a copy and its original are open to each other")
+	}
 }
 
 // losesADatabase leaves the server as one that was added again on an empty directory.

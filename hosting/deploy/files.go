@@ -58,6 +58,9 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 		if err := a.fetch(tree.Store, m, r.Manifest, stored, ask); err != nil {
 			return err
 		}
+		if err := guardCopy(ctx, a, tree.Store, before, m); err != nil {
+			return err
+		}
 		text, sum := m.Encode()
 		if len(text) > manifest.MaxManifestBytes {
 			return refusal("the names of the release's files take more than %d MiB; leave some out", manifest.MaxManifestBytes>>20)

@@ -155,6 +155,10 @@ func RestartWithCallers(ctx context.Context, a *Application, callers []string) (
 		return spec.Change{}, err
 	}
 	a.Current.Spec.AllowFrom = callers
+	return restartRevised(ctx, a)
+}
+
+func restartRevised(ctx context.Context, a *Application) (spec.Change, error) {
 	if err := a.store(ctx, a.Current); err != nil {
 		return spec.Change{}, err
 	}

@@ -103,6 +103,9 @@ func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
 			return err
 		}
 	}
+	if s.WorkersOff {
+		a.notice("Its workers stay off. To start them: %s", spec.StartJobsCommand(a.App.Name))
+	}
 	s.Workers = all
 	return nil
 }

@@ -65,6 +65,7 @@ type ComposeProject struct {
 
 	env      map[string]string
 	services map[string][]service // one for each file that has it
+	texts    [][]byte
 }
 
 type service struct {
@@ -77,6 +78,8 @@ type service struct {
 	Ports       []any
 	Expose      []any
 	Volumes     []any
+
+	ContainerName string `yaml:"container_name"`
 }
 
 // SkimCompose takes the files in a directory as if Compose had printed them.
@@ -112,6 +115,7 @@ func (p *ComposeProject) add(text []byte) error {
 	if err := yaml.Unmarshal(text, &file); err != nil {
 		return err
 	}
+	p.texts = append(p.texts, text)
 	p.Partial = p.Partial || len(file.Include) > 0
 	for name, s := range file.Services {
 		p.Partial = p.Partial || s.Extends != nil

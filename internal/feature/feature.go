@@ -118,5 +118,7 @@ const (
 
 	Dockerfiles = 9 // a release may run by a lone Dockerfile
 
+	Copies = 9 // an application may be a copy of another, and its jobs and workers may be off
+
 	InnerRoots = 9 // a mount may show a directory below the root of its FUSE connection
 )
