@@ -139,3 +139,21 @@ func TestSubmodulesAndLargeFilesComeWholeOrNotAtAll(t *testing.T) {
 		t.Errorf("without the submodule, the files are %q: %v", files, err)
 	}
 }
+
+func TestACommitReadsNoProgramOrProjectFromOutside(t *testing.T) {
+	outside := t.TempDir() + "/other.yaml"
+	write(t, outside, "services: {}\n")
+	dir, git := repository(t, "compose.yaml")
+	for _, name := range []string{"../other.yaml", "none/../../other.yaml"} {
+		write(t, dir+"/.env", "COMPOSE_FILE="+name)
+		commitAll(git)
+		refusesCommit(t, dir, "HEAD", "outside the deployed directory")
+	}
+	must(t, os.Remove(dir+"/.env"))
+	for _, name := range []string{Procfile, "compose.override.yaml", Dockerfile} {
+		must(t, os.Symlink(outside, dir+"/"+name))
+		commitAll(git)
+		refusesCommit(t, dir, "HEAD", name+" is a link")
+		must(t, os.Remove(dir+"/"+name))
+	}
+}

@@ -75,6 +75,9 @@ func (r *Request) packProject() error {
 	r.Compose = map[string][]byte{}
 	var namesOthers bool
 	for _, name := range slices.Concat(needed, names, []string{FindCompose(r.Source)}, strings.Fields(overrides)) { // some may stay behind
+		if r.Commit != "" && LeadsOutside(r.Source, filepath.Clean(name)) {
+			return fmt.Errorf("the Compose file %s is outside the deployed directory, so the commit does not have it; change COMPOSE_FILE", name)
+		}
 		text, err := readComposeFile(r.Source, name)
 		if err != nil && slices.Contains(needed, name) {
 			return err
