@@ -202,6 +202,9 @@ func tellOfSettings(chosen *source.Chosen) {
 	for _, s := range chosen.Overruled {
 		command.PrintText(os.Stderr, "", "The command line wins over the file's "+s.Key+".")
 	}
+	if len(chosen.Withheld) > 0 {
+		command.PrintText(os.Stderr, "", "--name may mean another application, so this deploy does not use the file's "+spec.Listed(chosen.Withheld)+".")
+	}
 }
 
 func warnOfSettingsAbove(dir string) {

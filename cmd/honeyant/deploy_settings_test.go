@@ -18,6 +18,7 @@ const shopSettings = `name: shop
 site: [shop.test]
 command: node server.js
 open-port: 25
+allow-from: blog
 include: config.php
 dotenv: true
 login: anna
@@ -68,7 +69,7 @@ func withSettings(t *testing.T, text string, flags ...string) (r source.Request,
 
 func TestTheSettingsFileMeansWhatItsFlagsDo(t *testing.T) {
 	const shared = "--login anna --data app/app/uploads --exclude notes --exclude *.md "
-	const production = shared + "--name shop --open-port=25 --include config.php --dotenv --worker mail=node_mail.js --worker queue=node_queue.js "
+	const production = shared + "--name shop --open-port=25 --allow-from blog --include config.php --dotenv --worker mail=node_mail.js --worker queue=node_queue.js "
 	const deny, node = "--header X-Frame-Options:_DENY ", " -- node server.js"
 	words := func(line string) (all []string) {
 		for word := range strings.FieldsSeq(line) {
@@ -80,7 +81,9 @@ func TestTheSettingsFileMeansWhatItsFlagsDo(t *testing.T) {
 		"":                 production + deny + "--site shop.test" + node,
 		"--target staging": shared + deny + "--name shop-staging --site staging.test --exclude drafts" + node,
 		"--site b.test --exclude !notes --header x-frame-options:a -- ./b": production + "--site b.test --exclude !notes --header x-frame-options:a -- ./b",
-		"--procfile": production + deny + "--site shop.test --procfile",
+		"--name shop":  production + deny + "--site shop.test" + node,
+		"--name trial": shared + deny + "--name trial --worker mail=node_mail.js --worker queue=node_queue.js" + node,
+		"--procfile":   production + deny + "--site shop.test --procfile",
 	} {
 		for _, text := range []string{shopSettings, "\ufeff" + strings.ReplaceAll(shopSettings, "\n", "\r\n")} {
 			got, _, err := withSettings(t, text, words(typed)...)
@@ -95,6 +98,25 @@ func TestTheSettingsFileMeansWhatItsFlagsDo(t *testing.T) {
 			if !reflect.DeepEqual(got, want) {
 				t.Errorf("with %q, the request is\n%+v, want\n%+v", typed, got, want)
 			}
+		}
+	}
+}
+
+func TestRemovingALoginOpensNoTarget(t *testing.T) {
+	const text = "{name: shop, login: '', targets: {staging: {site: staging.test}}}"
+	for flag, removes := range map[string]bool{"--name=shop": true, "--name=trial": false, "--target=staging": false} {
+		r, _, err := withSettings(t, text, flag)
+		if err != nil || r.Named.Has("login") != removes || r.Settings.IsSecond() == removes {
+			t.Errorf("with %s, the request is %+v: %v", flag, r, err)
+		}
+	}
+}
+
+func TestAFileWithoutANameKnowsItsApplicationByTheHostNames(t *testing.T) {
+	for flags, includes := range map[string]int{"--name shop": 1, "--name shop --site shop.test": 1, "--name trial --site trial.test": 0} {
+		r, _, err := withSettings(t, "{site: shop.test, include: config.php}", strings.Fields(flags)...)
+		if err != nil || len(r.Include) != includes {
+			t.Errorf("with %s, it includes %q: %v", flags, r.Include, err)
 		}
 	}
 }

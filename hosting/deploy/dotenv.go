@@ -19,7 +19,8 @@ func (a *Application) chooseDotEnv(s *spec.AppSpec, r *source.Request) error {
 		return err
 	}
 	if s.Kind == spec.ComposeApp && a.Current == nil && !s.AllVariables && !s.Dockerfile {
-		s.DotEnv = r.Env == nil // as with Compose's own --env-file
+		// An --env-file replaces the .env, as with Compose's own. A target must ask for it.
+		s.DotEnv = r.Env == nil && !r.Settings.IsSecond()
 	}
 	if r.KeepDotEnv != nil {
 		s.DotEnv = *r.KeepDotEnv

@@ -74,14 +74,20 @@ func checkTarget(a *Application, r *source.Request) error {
 		}
 	}
 	isNamed := func(name string) bool { return spec.FindSite(sites, name) >= 0 }
-	if file.Target != "" && len(sites) > 0 && !slices.ContainsFunc(r.Sites, isNamed) {
+	switch {
+	case len(sites) == 0 || slices.ContainsFunc(r.Sites, isNamed):
+	case file.Target != "":
 		return refusal("nothing was changed. %s has none of the host names of the target %s, so it may be another application. If it is the right one, add %s to the target's site",
 			a.App.Name, file.Target, sites[0])
+	case file.Gives("name") && len(r.Sites) > 0: // the file may be a copy of another project's
+		return refusal("nothing was changed. %s names the application %s, which has other host names, such as %s. To give it one more, add --name %[2]s. For a second application, choose another name",
+			source.SettingsFile, a.App.Name, sites[0])
 	}
 	return nil
 }
 
-// noticeRemembered names the settings that stay although the file lacks them.
+// noticeRemembered names the settings that stay although the file lacks them. It shows only names
+// and paths, since any other text may hold a secret, and the output of a CI job may be public.
 func noticeRemembered(a *Application, next *spec.ReleaseRecord, r *source.Request) {
 	if r.Settings == nil || a.Current == nil {
 		return
@@ -95,12 +101,17 @@ func noticeRemembered(a *Application, next *spec.ReleaseRecord, r *source.Reques
 	for _, s := range r.Settings.Lacks(settingsOf(a, app, next.Spec)) {
 		switch {
 		case goesWithoutSaying(s, &next.Spec):
-		case s.Key == source.CommandKey || s.Key == "caddy" || s.HasSecret(next.Env) || s.Values[0] == "true":
-			flags = append(flags, s.Key)
-		default:
+		case s.Key == "worker", s.Key == "header":
+			for _, item := range s.Values {
+				name, _, _ := strings.Cut(strings.Replace(item, "=", ":", 1), ":")
+				flags = append(flags, s.Key+" "+name)
+			}
+		case s.IsPlain():
 			for _, value := range s.Values {
 				flags = append(flags, s.Key+" "+shell.Word(value))
 			}
+		default:
+			flags = append(flags, s.Key)
 		}
 	}
 	if len(flags) > 0 {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -40,6 +41,82 @@ func TestADeletedLineStaysAndIsNamed(t *testing.T) {
 	r.says("lacks: site b.test, login anna. ")
 	if len(out.Release.Spec.Options.Login) != 1 {
 		t.Error("the site has lost its login")
+	}
+}
+
+func TestTheNoticeOfADeletedLineShowsNoCommand(t *testing.T) {
+	r := newRig(t)
+	r.deploy("index.php=1", source.Request{
+		Sites: php.Sites, PHP: true, Workers: map[string]string{"mail": "send hunter22"}, Checks: []string{"/up/hunter22"},
+		Options: spec.SiteOptions{Headers: []string{"X-A: b=hunter22"}},
+	})
+	r.deploy("index.php=2", fromFile(r, "php: true", source.Request{PHP: true}))
+	r.says("worker mail, check, header X-A. ", "!hunter22")
+}
+
+func TestTheFilesNameReplacesNoApplicationWithOtherHostNames(t *testing.T) {
+	r := newRig(t)
+	r.deploy("index.html=1", source.Request{Sites: []string{"shop.test"}})
+	blog := fromFile(r, "{name: shop, site: blog.test}", source.Request{Name: "shop", Sites: []string{"blog.test"}})
+	r.refuses("index.html=2", blog, "add --name shop")
+	r.deploy("index.html=2", fromFile(r, "name: shop", source.Request{Name: "shop"}))
+	blog.Settings.Typed = spec.Named{"name"}
+	r.deploy("index.html=3", blog)
+}
+
+func TestATargetGetsTheDotEnvOfAProjectOnlyIfItAsks(t *testing.T) {
+	for name, c := range map[string]struct {
+		flags source.Request
+		gets  bool
+	}{
+		"no flag":       {},
+		"all-variables": {flags: source.Request{AllVariables: new(true)}},
+		"dotenv":        {source.Request{KeepDotEnv: new(true)}, true},
+	} {
+		playUpgraded(t, func(r *rig) {
+			c.flags.Sites, c.flags.Settings = php.Sites, &source.Chosen{Target: "staging"}
+			got := r.deploy(webProject+" .env=DB=production", c.flags).Release
+			if got.Spec.DotEnv != c.gets || len(got.Env) > 0 {
+				t.Errorf("with %s, the release is %+v", name, got)
+			}
+			if !c.gets {
+				r.says("Left out: .env")
+			}
+		})
+	}
+}
+
+// The flags of each kind are what `app settings` prints, and a deploy accepts them again.
+func TestEachKindIsUnchangedByItsPrintedSettings(t *testing.T) {
+	for files, want := range map[string]map[string]string{
+		"public/index.php=1": {"php": "true", "public": "public"},
+		webProject:           {"compose": "true", "dotenv": "true"},
+		loneImage:            {"dockerfile": "true"},
+	} {
+		playUpgraded(t, func(r *rig) {
+			r.deploy(files, source.Request{Sites: []string{"a.test"}, PHP: want["php"] != ""})
+			printed, env, err := r.Settings(t.Context(), "shop")
+			r.ok(err)
+			got := map[string]string{}
+			for _, s := range printed {
+				got[s.Key] = printed.Value(s.Key)
+			}
+			maps.Copy(want, map[string]string{"name": "shop", "site": "a.test"})
+			if !maps.Equal(got, want) {
+				t.Errorf("the settings are %v, want %v", got, want)
+			}
+			flags := source.Request{
+				Name: "shop", Sites: []string{"a.test"}, Public: got["public"],
+				PHP: printed.Has("php"), UseCompose: printed.Has("compose"), UseDockerfile: printed.Has("dockerfile"),
+			}
+			if printed.Has("dotenv") {
+				flags.KeepDotEnv = new(true)
+			}
+			if out := r.deploy(files, fromFile(r, printed.Text(env), flags)); !out.Repeated {
+				t.Errorf("%v make a release: %s", got, out.Release.Note)
+			}
+			r.says("!keeps these settings")
+		})
 	}
 }
 

@@ -70,7 +70,7 @@ func (v *variables) choose(r *source.Request) (map[string]string, error) {
 
 // given returns those of --env-file. With --all-variables, the .env stands in while there are none.
 func (v *variables) given(r *source.Request, hasNone bool) (map[string]string, error) {
-	if r.Env != nil || v.spec.Kind != spec.ComposeApp || !v.spec.AllVariables || v.spec.DotEnv || !hasNone {
+	if r.Env != nil || v.spec.Kind != spec.ComposeApp || !v.spec.AllVariables || v.spec.DotEnv || !hasNone || r.Settings.IsSecond() {
 		return r.Env, nil
 	}
 	env, err := r.Checkout.DotEnvVariables()

@@ -16,7 +16,7 @@ import (
 
 var (
 	// ownKeys are those that no target inherits. An included file may have production's passwords.
-	ownKeys = []string{"name", "site", "open-port", "include"}
+	ownKeys = []string{"name", "site", "open-port", "allow-from", "include"}
 	// rivals has for a key the one that says the opposite.
 	rivals = map[string]string{
 		CommandKey: "procfile", "procfile": CommandKey, "spa": "not-found", "not-found": "spa",
@@ -30,15 +30,25 @@ type Chosen struct {
 	FromFile Section `json:"from_file,omitempty"`
 	// Typed has the keys of the command line.
 	Typed spec.Named `json:"typed,omitempty"`
+	// Renamed says that a typed --name means another application than the file's.
+	Renamed bool `json:"renamed,omitempty"`
+	// OtherApps has the names of the file's other applications.
+	OtherApps []string `json:"other_apps,omitempty"`
 	// OtherSites has the host names of the file's other applications, with their targets.
 	OtherSites map[string]string `json:"other_sites,omitempty"`
 
 	// Overruled has the settings over which a flag has won, wholly or in part.
 	Overruled Section `json:"-"`
+	// Withheld has the keys that do not count because of Renamed.
+	Withheld []string `json:"-"`
 }
 
 // Gives reports whether a flag has its value from the file alone. c may be nil.
 func (c *Chosen) Gives(key string) bool { return c != nil && c.FromFile.Has(key) && !c.Typed.Has(key) }
+
+// IsSecond reports whether the deploy is of another application than that of the top level, whose
+// secrets the directory may hold. c may be nil.
+func (c *Chosen) IsSecond() bool { return c != nil && (c.Target != "" || c.Renamed) }
 
 // Lists reports whether an item of a flag comes from the file. c may be nil.
 func (c *Chosen) Lists(key, item string) bool {
@@ -80,7 +90,17 @@ func (all Settings) Choose(target string, typed Section, addsUp func(key string)
 		return nil, fmt.Errorf("%s has no target %q, only %s", SettingsFile, target, spec.Listed(targets))
 	}
 	c := &Chosen{Target: target, OtherSites: map[string]string{}}
-	c.FromFile, c.Overruled = all.section(target, addsUp).under(typed, addsUp)
+	section := all.section(target, addsUp)
+	c.FromFile, c.Overruled = section.under(typed, addsUp)
+	if section.isRenamedBy(typed) {
+		c.Renamed, c.OtherApps = true, section.Values("name")
+		for _, s := range c.FromFile {
+			if !s.isInherited() {
+				c.Withheld = append(c.Withheld, s.Key)
+			}
+		}
+		c.FromFile = c.FromFile.inherited()
+	}
 	for _, s := range typed {
 		c.Typed = append(c.Typed, s.Key)
 	}
@@ -99,6 +119,9 @@ func (all Settings) Choose(target string, typed Section, addsUp func(key string)
 		other := all.section(name, addsUp)
 		if err := checkApart(own, other, TargetText(target), TargetText(name)); err != nil {
 			return nil, err
+		}
+		if app := other.Value("name"); app != "" && app != own.Value("name") {
+			c.OtherApps = append(c.OtherApps, app)
 		}
 		for _, site := range other.sites() {
 			c.OtherSites[site] = name
@@ -121,15 +144,42 @@ func (all Settings) section(target string, addsUp func(string) bool) Section {
 	if target == "" {
 		return top
 	}
-	inherited, _ := top.under(own, addsUp)
-	inherited = slices.DeleteFunc(inherited, func(s Setting) bool {
-		isOn, _ := strconv.ParseBool(s.Values[0]) // the flag refuses any other word
-		return slices.Contains(ownKeys, s.Key) || s.Key == "dotenv" && isOn
-	})
+	rest, _ := top.under(own, addsUp)
+	inherited := rest.inherited()
 	if name := top.Value("name"); name != "" && !own.Has("name") {
 		inherited = slices.Insert(inherited, 0, Setting{Key: "name", Values: []string{name + "-" + target}})
 	}
 	return append(inherited, own...)
+}
+
+// isRenamedBy reports whether a typed --name means another application. A section without a name is
+// known by its host names.
+func (all Section) isRenamedBy(typed Section) bool {
+	switch {
+	case !typed.Has("name"):
+		return false
+	case all.Has("name"):
+		return typed.Value("name") != all.Value("name")
+	}
+	isListed := func(site string) bool { return hasItem("site", all.sites(), site) }
+	return len(all.sites()) > 0 && typed.Has("site") && !slices.ContainsFunc(typed.sites(), isListed)
+}
+
+// inherited returns the settings that also hold for another application.
+func (all Section) inherited() Section {
+	return slices.DeleteFunc(slices.Clone(all), func(s Setting) bool { return !s.isInherited() })
+}
+
+// isInherited takes a setting that has a value.
+func (s Setting) isInherited() bool {
+	switch s.Key {
+	case "dotenv":
+		isOn, _ := strconv.ParseBool(s.Values[0]) // the flag refuses any other word
+		return !isOn
+	case "login": // opening production must not open its staging copy
+		return s.Values[0] != ""
+	}
+	return !slices.Contains(ownKeys, s.Key)
 }
 
 // under returns what stays of a section below another, and the settings that have lost something.

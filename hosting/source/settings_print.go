@@ -119,10 +119,15 @@ func splitPatterns(lines []string) (excluded, included []string) {
 	return excluded, included
 }
 
+// IsPlain reports whether a setting has only names or paths, and so no secret.
+func (s Setting) IsPlain() bool {
+	return slices.Contains([]string{"name", "site", "db", "login", "data", "code", "exclude", "include"}, s.Key)
+}
+
 // HasSecret reports whether a setting looks as if it had a password, or has the value of a variable
 // that is named like one.
 func (s Setting) HasSecret(env map[string]string) bool {
-	if slices.Contains([]string{"name", "site", "db", "login", "data", "code", "exclude", "include"}, s.Key) {
+	if s.IsPlain() {
 		return false
 	}
 	text := strings.Join(s.Values, " ")
