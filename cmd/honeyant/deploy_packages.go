@@ -66,7 +66,8 @@ func (d *deployFlags) runsDockerfile() bool {
 	return d.UseDockerfile || isOpen && len(d.Checkout.Dockerfile) > 0 && len(d.DockerfileWays()) == 1
 }
 
-// lines returns those for a shell that the flags give, or the Procfile of what may be a first deploy.
+// lines returns the shell lines of the flags, and those of the Procfile if this may be a first
+// deploy.
 func (d *deployFlags) lines() []string {
 	lines := slices.Collect(maps.Values(d.Workers))
 	if d.Build != nil {
