@@ -97,3 +97,34 @@ func TestSupervisingAServiceTakesLittleMemory(t *testing.T) {
 		return 0 < sum && sum <= mostPrivate
 	})
 }
+
+// BenchmarkThirtyServicesAtRest takes the mean of a minute, after a minute in which they settle.
+func BenchmarkThirtyServicesAtRest(b *testing.B) {
+	const services, seconds = 30, 60
+	c := localcluster.Start(b, localcluster.Options{Machines: 1})
+	runners, guards := runServices(c, services)
+	time.Sleep(time.Minute)
+	groups := map[string][]int{"runners": runners, "guards": guards, "daemon": {c.Machines[0].Daemon().Pid()}}
+	used := func(pids []int) (sum time.Duration) {
+		for _, pid := range pids {
+			s, err := proc.Of(pid).Stat()
+			c.Must(err)
+			sum += time.Duration(s.Used) * proc.Tick
+		}
+		return sum
+	}
+	before, began := map[string]time.Duration{}, time.Now()
+	for name, pids := range groups {
+		before[name] = used(pids)
+	}
+	var ofRunners, ofGuards int64
+	for range seconds {
+		time.Sleep(time.Second)
+		ofRunners, ofGuards = ofRunners+privateBytes(runners...), ofGuards+privateBytes(guards...)
+	}
+	for name, pids := range groups {
+		b.ReportMetric(100*(used(pids)-before[name]).Seconds()/time.Since(began).Seconds(), "%core/"+name)
+	}
+	b.ReportMetric(float64(ofRunners)/seconds/services/(1<<20), "MiB/runner")
+	b.ReportMetric(float64(ofGuards)/seconds/services/(1<<20), "MiB/guard")
+}
