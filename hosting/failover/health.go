@@ -32,6 +32,8 @@ const (
 	longestLimit = 24 * time.Hour
 	// healedAfter is how long a command must answer for its restarts to be forgotten.
 	healedAfter = time.Hour
+	// directAnswers may follow a search that has found no proxy, unless a check fails.
+	directAnswers = 11
 	// recoveryBytes between two checks show that a starting command makes progress.
 	recoveryBytes = 256 << 10
 )
@@ -73,14 +75,22 @@ func (h *Health) awaitGreeting(ctx context.Context) {
 func Address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
 // PortCheck follows one command. The zero value is ready.
-type PortCheck struct{ proxied atomic.Bool }
+type PortCheck struct {
+	proxied atomic.Bool
+	// direct counts down the answers that need no search for a proxy, which reads all processes.
+	direct atomic.Int32
+}
 
 // Check connects, half-closes, and expects a byte or the end. The kernel accepts connections for
 // a process that hangs, but only the process does either of these. No protocol is needed.
 func (c *PortCheck) Check(ctx context.Context, port int) error {
 	spoke, err := knock(ctx, Address(port))
-	if err != nil || spoke {
+	if err != nil {
+		c.direct.Store(0) // the next listener may be another one
 		return err
+	}
+	if spoke || c.direct.Add(-1) >= 0 {
+		return nil
 	}
 	switch inner := behindProxy(port); {
 	case inner != "":
@@ -88,6 +98,8 @@ func (c *PortCheck) Check(ctx context.Context, port int) error {
 		_, err = knock(ctx, inner)
 	case c.proxied.Load(): // the connection has ended with the proxy, whose container has crashed
 		err = syscall.ECONNRESET
+	default:
+		c.direct.Store(directAnswers)
 	}
 	return err
 }

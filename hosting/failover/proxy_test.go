@@ -35,6 +35,23 @@ func TestAPortThatWasOnlyOpenedIsNoAnswer(t *testing.T) {
 	}
 }
 
+func TestAServerOfItsOwnSparesTheSearchUntilItFails(t *testing.T) {
+	l, port := listen(t)
+	go endEach(l)
+	var c PortCheck
+	for i := range 2 * (directAnswers + 1) {
+		check(t, c.Check(t.Context(), port))
+		if left, want := int(c.direct.Load()), directAnswers-i%(directAnswers+1); left != want {
+			t.Fatalf("after check %d, the next search is %d answers away, want %d", i, left, want)
+		}
+	}
+	check(t, c.Check(t.Context(), port))
+	l.Close()
+	if c.Check(t.Context(), port) == nil || c.direct.Load() != 0 {
+		t.Error("the next listener would not be examined")
+	}
+}
+
 // A shell has the proxy's name, arguments and socket.
 func TestDockersProxyIsNoAnswer(t *testing.T) {
 	outer, port := listen(t)
