@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ func TestMain(m *testing.M) {
 		if err != nil {
 			panic(err)
 		}
-		os.Exit(code)
+		syscall.Exit(code) // os.Exit would wait a second for the race detector
 	}
 	os.Exit(m.Run())
 }

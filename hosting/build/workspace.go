@@ -69,6 +69,10 @@ func (m Machine) Open(ctx context.Context, app *spec.App, say func(string)) (_ *
 	if err := m.checkAllowed(); err != nil {
 		return nil, err
 	}
+	m.NodeDir, err = filepath.Abs(m.NodeDir) // the build starts in another directory
+	if err != nil {
+		return nil, err
+	}
 	if err := errors.Join(os.MkdirAll(m.caches(), 0o700), spec.EnsureOwnUser(ctx, app.UID)); err != nil {
 		return nil, err
 	}

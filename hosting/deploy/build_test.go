@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -21,7 +22,7 @@ func TestMain(m *testing.M) {
 		if err != nil {
 			panic(err)
 		}
-		os.Exit(code)
+		syscall.Exit(code) // os.Exit would wait a second for the race detector
 	}
 	os.Exit(m.Run())
 }
