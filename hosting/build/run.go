@@ -54,7 +54,12 @@ func (w *Workspace) Run(ctx context.Context, line string, variables map[string]s
 	defer stop(nil)
 	go w.watch(ctx, stop)
 	limit, kills := memoryLimit(), proc.MemoryKills()
-	err := w.execute(ctx, w.order(line, variables), w.command(limit))
+	var unit string
+	if _, err := os.Stat("/run/systemd/system"); err == nil {
+		unit = isolation.BuildScope + rand.Text() + ".scope"
+		defer stopScope(unit)
+	}
+	err := w.execute(ctx, w.order(line, variables), w.command(unit, limit))
 	exit, hasExited := errors.AsType[*exec.ExitError](err)
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, context.Canceled):
@@ -93,11 +98,11 @@ func memoryLimit() int64 {
 	return max(free-min(total/10, keptMemory), leastMemory)
 }
 
-// command has a scope in the application's slice, if systemd runs the machine.
-func (w *Workspace) command(memory int64) *exec.Cmd {
+// command has a scope in the application's slice. unit is "" on a machine without systemd.
+func (w *Workspace) command(unit string, memory int64) *exec.Cmd {
 	line := []string{proc.Of(os.Getpid()).Program(), Argument}
-	if _, err := os.Stat("/run/systemd/system"); err == nil {
-		scope := []string{"systemd-run", "--scope", "--quiet", "--collect", "--unit=" + isolation.BuildScope + rand.Text() + ".scope",
+	if unit != "" {
+		scope := []string{"systemd-run", "--scope", "--quiet", "--collect", "--unit=" + unit,
 			"--description=Honeyant: the build of " + w.app.Name, "--slice=" + isolation.Slice(w.app.UID),
 			fmt.Sprint("--property=MemoryMax=", memory), fmt.Sprint("--property=CPUWeight=", cpuWeight), "--property=TasksMax=10%", "--"}
 		line = append(scope, line...)
@@ -106,6 +111,13 @@ func (w *Workspace) command(memory int64) *exec.Cmd {
 	cmd.Dir, cmd.Env = "/", []string{}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // the build must not reach root's terminal
 	return cmd
+}
+
+// stopScope is needed in a container with cgroup v1, where systemd never learns that one is empty.
+func stopScope(unit string) {
+	ctx, cancel := context.WithTimeout(context.Background(), endDeadline)
+	defer cancel()
+	_ = exec.CommandContext(ctx, "systemctl", "stop", "--no-block", unit).Run() // elsewhere it is gone already
 }
 
 // execute sends the order over standard input, so that no command line shows a variable. The build
