@@ -54,7 +54,7 @@ func chooseWay(a *Application, before *spec.AppSpec, r *source.Request) error {
 		isProgram := len(ways) == 0 || ways[0].Flag == source.ProcfileFlag || ways[0].Command != nil
 		r.UseProcfile = isProgram && has(r.Manifest, source.Procfile) // a faulty one is then explained
 	case isGuess(before) && len(ways) > 1:
-		a.notice("The directory has %s, but %s is static files. To run it as %s: honeyant app rm %[2]s, and deploy with %[4]s. To keep it as it is, add --public .",
+		a.notice("The directory has %s, but %s is static files. To run it as %s: honeyant app rm %[2]s, and deploy with %[4]s. If visitors may download all of its files, add --public .",
 			ways[0].Sign, a.App.Name, ways[0].Runs, ways[0].Flag)
 	}
 	return nil

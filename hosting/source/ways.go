@@ -72,7 +72,7 @@ func (r *Request) Ways() (ways []Way) {
 		ways = append(ways, Way{Sign: "an index.php", Runs: "PHP", Flag: PHPFlag})
 	}
 	if r.offers("index.html") {
-		ways = append(ways, Way{Sign: "an index.html", Runs: "static files", Flag: StaticFlag})
+		ways = append(ways, Way{Sign: "an index.html", Runs: "static files, for all to download", Flag: StaticFlag})
 	}
 	return ways
 }

@@ -43,6 +43,7 @@ func TestWeek(t *testing.T) {
 		{"writers", w.twoWriters},
 		{"secrets", w.plantSecrets},
 		{"compose", w.editDotEnv},
+		{"dockerfile", w.runDockerfile},
 		{"life", w.liveALife},
 		{"careless", w.beCareless},
 		{"colonies", w.foundSecondColony},
