@@ -262,6 +262,72 @@ func TestACopyOfAProjectSharesNothingWithIt(t *testing.T) {
 	}
 }
 
+func TestACopyOfAProjectReachesNoPathOfTheOriginal(t *testing.T) {
+	const web = `compose.yaml={"services":{"web":{"image":"x","ports":["8080:80"],`
+	for _, c := range []struct {
+		rest, shared string
+		isSecret     bool
+	}{
+		{`"volumes":["./media/new:/a"]}}}`, "/media/new", false},
+		{`"volumes":["../shared:/a"]}}}`, "/apps/shared", false},
+		{`"volumes":[{"type":"bind","source":"~/rows","target":"/a"}]}}}`, "~/rows", false},
+		{`"volumes":["../shop/keys:/a:ro"]}}}`, "/apps/shop/keys", true},
+		{`"env_file":"/etc/shop.env"}}}`, "/etc/shop.env", true},
+		{`"secrets":["key"]}},"secrets":{"key":{"file":"/etc/shop.key"}}}`, "/etc/shop.key", true},
+		{`"env_file":".env","volumes":["./media:/a:ro","./inner:/b","rows:/c"]}}}`, "", false},
+	} {
+		r := newCopyRig(t)
+		r.deploy(web+c.rest, source.Request{Sites: []string{"shop.test"}})
+		r.write(r.Mount, "media/a=1 apps/shop/uploads/a=1")
+		r.ok(os.Symlink(r.Mount+"/media", r.Mount+"/apps/shop/media"))
+		r.ok(os.Symlink(r.Mount+"/apps/shop/uploads", r.Mount+"/apps/shop/inner"))
+		if c.shared != "" {
+			r.refusesCopy(CopyOrder{WithData: true, WithSecrets: !c.isSecret}, c.shared+". Remove")
+		}
+		if c.shared == "" || c.isSecret {
+			r.copies(CopyOrder{WithData: true, WithSecrets: c.isSecret})
+		}
+	}
+}
+
+func TestACopyGetsNoSecretFromTheSettingsOfTheOriginal(t *testing.T) {
+	r := newCopyRig(t)
+	const files = "app.js=1 .gitignore=.env;*.key api.key=" + liveKey + " .env=KEY=" + liveKey
+	flags := source.Request{Name: "shop", Sites: []string{"shop.test"}, Command: []string{"node"}, Workers: map[string]string{"mail": "mail"},
+		KeepDotEnv: new(true), OpenPort: new(true), Include: []string{"/api.key"}}
+	r.deploy(files, flags)
+	r.copies(CopyOrder{})
+	flags.Name, flags.Changed = "staging", source.Keep
+	byName := fromFile(r.rig, "{site: shop.test, dotenv: true, open-port: true, include: /api.key}", flags)
+	byName.Settings.Typed = spec.Named{"name", "changed"}
+	byTarget := source.Request{Name: "staging", Sites: []string{"staging.test"}, Command: flags.Command, Workers: flags.Workers, Settings: &source.Chosen{Target: "staging"}}
+	for i, request := range []source.Request{byName, byTarget} {
+		next := r.deploy(fmt.Sprint(files, " new.js=", i), request).Release
+		if s := next.Spec; strings.Join(s.Sites, ",") != "staging.test" || s.PortAccess != spec.PortClosed || len(next.Workers()) > 0 {
+			t.Errorf("the copy has %+v", s)
+		}
+		if where := r.leaks(liveKey); where != "" {
+			t.Errorf("the key is in:\n%s", where)
+		}
+		r.staged(fmt.Sprint("new.js=", i))
+	}
+	r.runs(1, "new.js= api.key="+liveKey)
+}
+
+func TestACopyWithAllVariablesTakesNoDotEnvByItself(t *testing.T) {
+	r := newCopyRig(t)
+	const files = `compose.yaml={"services":{"web":{"image":"x","ports":["8080:80"]}}} .env=KEY=` + liveKey
+	if env := r.deploy(files, source.Request{Sites: []string{"shop.test"}, AllVariables: new(true)}).Release.Env; env["KEY"] != liveKey {
+		t.Fatalf("the original has %v", env)
+	}
+	r.copies(CopyOrder{})
+	r.deploy(files+" new=1", source.Request{Name: "staging"})
+	r.says("Left out: .env")
+	if where := r.leaks(liveKey); where != "" {
+		t.Errorf("the key is in:\n%s", where)
+	}
+}
+
 func TestACopyHasItsOwnPortInItsCommand(t *testing.T) {
 	r := newCopyRig(t)
 	r.deploy("app.js=1", source.Request{Sites: []string{"shop.test"}, Port: 8080, Command: []string{"node", "--listen=:8080", "v18080"}})

@@ -71,6 +71,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 		return nil, err
 	}
 	a.Notices, a.dotEnv = nil, nil
+	spareCopy(a, r)
 	if err := weighSettings(a, r); err != nil {
 		return nil, err
 	}

@@ -70,7 +70,8 @@ func (v *variables) choose(r *source.Request) (map[string]string, error) {
 
 // given returns those of --env-file. With --all-variables, the .env stands in while there are none.
 func (v *variables) given(r *source.Request, hasNone bool) (map[string]string, error) {
-	if r.Env != nil || v.spec.Kind != spec.ComposeApp || !v.spec.AllVariables || v.spec.DotEnv || !hasNone || r.Settings.IsSecond() {
+	isSecond := r.Settings.IsSecond() || v.app.CopyOf != "" // the .env may be production's
+	if r.Env != nil || v.spec.Kind != spec.ComposeApp || !v.spec.AllVariables || v.spec.DotEnv || !hasNone || isSecond {
 		return r.Env, nil
 	}
 	env, err := r.Checkout.DotEnvVariables()
