@@ -32,7 +32,10 @@ func newBuildRig(t *testing.T) *rig {
 	if !isolationtest.OnMachine(t) {
 		return nil
 	}
-	r := newRig(t)
+	return withBuilder(newRig(t))
+}
+
+func withBuilder(r *rig) *rig {
 	r.Level, r.Mount = feature.Builds, isolationtest.Mount
 	r.ok(os.MkdirAll(r.Mount, 0o755))
 	r.Changes.Mount = r.Mount
@@ -97,10 +100,13 @@ func TestBuiltFilesBelongToTheirRelease(t *testing.T) {
 }
 
 func TestARollbackOfDataBuildsWithTheNewerSecrets(t *testing.T) {
-	r := newBuildRig(t)
-	if r == nil {
-		return
+	if isolationtest.OnMachine(t) {
+		play(t, buildsWithNewerSecrets) // on a real clock, the restore would wait for a member
 	}
+}
+
+func buildsWithNewerSecrets(r *rig) {
+	withBuilder(r)
 	request := source.Request{Sites: []string{"shop.test"}, PHP: true, KeepDotEnv: new(true), Env: map[string]string{"KEY": "old"}}
 	request.Build = new(`printf %s "$(cat index.php)-$KEY-$(cat .env)" >config; rm -f template`)
 	r.deploy("index.php=1 template=1 .env=A=1", request)
