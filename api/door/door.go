@@ -49,9 +49,15 @@ func Upload(f *os.File) (ordered bool, err error) {
 
 // Batch runs work on one thread, whose removals meanwhile do not wait for a colony's leader. The
 // caller must sync their directories afterwards. dir is any directory of the file system.
-func Batch(dir *os.File, work func()) {
+func Batch(dir *os.File, work func()) { batch(dir, record.XattrBatch, work) }
+
+// BatchNames is Batch for all changes of names: also renames, new directories and exclusive
+// creates. None of them may serve as a lock.
+func BatchNames(dir *os.File, work func()) { batch(dir, record.XattrBatchNames, work) }
+
+func batch(dir *os.File, request string, work func()) {
 	runtime.LockOSThread()
-	begun, _ := get(dir, record.XattrBatch) // after an error each removal waits
+	begun, _ := get(dir, request) // after an error each change waits
 	work()
 	if begun != "" {
 		if _, err := get(dir, record.XattrBatchEnd); err != nil {
