@@ -36,6 +36,9 @@ func (a *Application) findPort(ctx context.Context, next *spec.ReleaseRecord, r 
 	if err := a.checkPublished(ctx, published); err != nil {
 		return err
 	}
+	if err := checkOtherTargets(ctx, a, r, project.Claims(published)); err != nil {
+		return err
+	}
 	a.Ports = surveyProject(project, published, s.Opening())
 	if len(s.Sites) > 0 {
 		a.Ports = a.Ports.withSite(s.Port)

@@ -50,6 +50,17 @@ func (c *Chosen) Gives(key string) bool { return c != nil && c.FromFile.Has(key)
 // secrets the directory may hold. c may be nil.
 func (c *Chosen) IsSecond() bool { return c != nil && (c.Target != "" || c.Renamed) }
 
+// MayName reports whether an application may be another one of the same file. A section without a
+// name is known by its host names, and any application may be the one that --name has replaced.
+func (c *Chosen) MayName(app string, sites []string) bool {
+	for site := range c.OtherSites {
+		if spec.FindSite(sites, site) >= 0 {
+			return true
+		}
+	}
+	return slices.Contains(c.OtherApps, app) || c.Renamed && len(c.OtherApps) == 0
+}
+
 // Lists reports whether an item of a flag comes from the file. c may be nil.
 func (c *Chosen) Lists(key, item string) bool {
 	return c != nil && hasItem(key, c.FromFile.Values(key), item)
