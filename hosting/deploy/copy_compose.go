@@ -5,7 +5,6 @@ package deploy
 
 import (
 	"context"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -66,8 +65,7 @@ func (c *Copy) checkApart(theirs, ours *source.ComposeProject, paths []string) e
 		}
 		_, published, _ = ours.PublishedPort(c.order.Name, s.AskedPort)
 	}
-	taken := theirs.Claims(theirs.Entries())
-	shared := slices.DeleteFunc(ours.Claims(published), func(claim string) bool { return !slices.Contains(taken, claim) })
+	shared := sharedWith(theirs, nil, ours.Claims(published))
 	shared = slices.Compact(slices.Sorted(slices.Values(append(shared, paths...))))
 	if len(shared) == 0 {
 		return nil
@@ -102,17 +100,9 @@ func (c *Copy) sharedPaths(r *source.Request) (shared []string, _ error) {
 
 // pathUses returns those that lead out of a project's directory, if it has the original's links.
 func (c *Copy) pathUses(r *source.Request, dir string, env map[string]string) (outside []source.PathUse, _ error) {
-	files, err := os.MkdirTemp("", "honeyant-project-")
+	project, err := skimOffered(r, c.offered, env)
 	if err != nil {
 		return nil, err
-	}
-	defer os.RemoveAll(files)
-	if err := unpack(files, r, c.offered, nil); err != nil {
-		return nil, err
-	}
-	project, err := source.SkimCompose(files, env)
-	if err != nil {
-		return nil, refusal("%w", err)
 	}
 	original := c.original.Dir()
 	for _, use := range project.PathUses() {

@@ -36,7 +36,7 @@ func (a *Application) findPort(ctx context.Context, next *spec.ReleaseRecord, r 
 	if err := a.checkPublished(ctx, published); err != nil {
 		return err
 	}
-	if err := checkOtherTargets(ctx, a, r, project.Claims(published)); err != nil {
+	if err := checkOtherTargets(ctx, a, next, r, project.Claims(published)); err != nil {
 		return err
 	}
 	a.Ports = surveyProject(project, published, s.Opening())

@@ -8,26 +8,33 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/parse/dotenv"
 )
 
-// sharedWith returns those of some claims that a project has too.
-func sharedWith(other *source.ComposeProject, claims []string) []string {
-	taken := other.Claims(other.Entries())
+// sharedWith returns those of some claims that a project has too, or that are among its paths.
+func sharedWith(other *source.ComposeProject, paths, claims []string) []string {
+	taken := append(other.Claims(other.Entries()), paths...)
 	return slices.DeleteFunc(slices.Clone(claims), func(claim string) bool { return !slices.Contains(taken, claim) })
 }
 
 // checkOtherTargets also checks production, since a new fixed name usually reaches staging first.
 // The top level keeps what it has already, because a new name would give it an empty volume.
-func checkOtherTargets(ctx context.Context, a *Application, r *source.Request, claims []string) error {
-	if r.Settings == nil || len(claims) == 0 {
+func checkOtherTargets(ctx context.Context, a *Application, next *spec.ReleaseRecord, r *source.Request, claims []string) error {
+	if r.Settings == nil {
 		return nil
 	}
+	claims = slices.Compact(slices.Sorted(slices.Values(append(claims, outsidePaths(a, next, r)...))))
 	apps, err := registry.ListJSON[spec.App](ctx, a.registry(), registry.Apps)
 	if err != nil {
 		return err
@@ -88,5 +95,58 @@ func heldBy(ctx context.Context, a *Application, r *source.Request, claims []str
 	if err != nil {
 		return nil, err
 	}
-	return sharedWith(project, claims), nil
+	return sharedWith(project, outsidePaths(a, a.Current, files), claims), nil
+}
+
+// outsidePaths returns the claims that Compose does not print: what a project writes to through a
+// link that leads out, and the files outside it from which it takes secrets.
+func outsidePaths(a *Application, release *spec.ReleaseRecord, r *source.Request) (claims []string) {
+	project, err := skimOffered(r, a.offered, dotenv.Skim(a.projectDotEnv(&release.Spec), release.Env))
+	if err != nil { // readProject has accepted it, so only Compose can read it
+		return nil
+	}
+	for _, use := range project.PathUses() {
+		name := throughLink(a.offered, path.Clean(use.Path))
+		if filepath.IsLocal(name) {
+			continue
+		}
+		if !path.IsAbs(name) {
+			name = path.Join(a.Dir(), name)
+		}
+		if use.HasSecret || use.IsWritten && !source.IsMachinePath(name) {
+			claims = append(claims, "the path "+name)
+		}
+	}
+	return claims
+}
+
+// throughLink follows the link in a path, if it has one.
+func throughLink(entries []manifest.Entry, name string) string {
+	for _, e := range entries {
+		switch rest, found := strings.CutPrefix(name+"/", e.Path+"/"); {
+		case !found || e.Target == "":
+		case path.IsAbs(e.Target):
+			return path.Join(e.Target, rest)
+		default:
+			return path.Join(path.Dir(e.Path), e.Target, rest)
+		}
+	}
+	return name
+}
+
+// skimOffered reads a project without Compose, and so keeps its paths as they are written.
+func skimOffered(r *source.Request, offered []manifest.Entry, env map[string]string) (*source.ComposeProject, error) {
+	dir, err := os.MkdirTemp("", "honeyant-project-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	if err := unpack(dir, r, offered, nil); err != nil {
+		return nil, err
+	}
+	project, err := source.SkimCompose(dir, env)
+	if err != nil {
+		return nil, refusal("%w", err)
+	}
+	return project, nil
 }

@@ -1,8 +1,11 @@
 package deploy
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/manifest"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
 )
 
@@ -25,6 +28,7 @@ func TestATargetSharesNothingWithProduction(t *testing.T) {
 		`,"volumes":["./a:/a","/etc/ssl:/c:ro"]}}}`: "",
 		`,"container_name":"db"}}}`:                 "the container name db",
 		`,"volumes":["/srv/colony/rows:/a"]}}}`:     "the path /srv/colony/rows",
+		`,"env_file":"/srv/colony/shop.env"}}}`:     "the path /srv/colony/shop.env",
 		`,"ports":["5432:5432"]}}}`:                 "the port 5432",
 		`}},"networks":{"back":{"external":true}}}`: "the network back",
 		`}},"volumes":{"rows":{"name":"shop_db"}}}`: "the volume shop_db",
@@ -70,5 +74,15 @@ func TestProductionIsFoundWithoutANameInTheFile(t *testing.T) {
 	r.deploy(project, source.Request{Sites: []string{"shop.test"}})
 	for _, file := range []*source.Chosen{{Renamed: true}, {Target: "trial", OtherSites: map[string]string{"shop.test": ""}}} {
 		r.refuses(project, source.Request{Name: "trial", Sites: []string{"trial.test"}, Port: 8081, Settings: file}, "the container name web")
+	}
+}
+
+func TestATargetClaimsWhatItWritesThroughALink(t *testing.T) {
+	a := &Application{Colony: &Colony{Mount: "/colony"}, App: spec.App{Name: "shop"}}
+	a.offered = []manifest.Entry{{Path: "db", Target: "/mnt/db"}, {Path: "near", Target: "../media"}, {Path: "own", Target: "data"}}
+	const project = `services: {a: {volumes: ["./db/main:/a", "./near:/b", "./own:/c", "./db2:/d", "./db/seeds:/e:ro"]}}`
+	got := outsidePaths(a, &spec.ReleaseRecord{}, &source.Request{Compose: map[string][]byte{"compose.yaml": []byte(project)}})
+	if want := []string{"the path /mnt/db/main", "the path /colony" + spec.AppDir("media")}; !slices.Equal(got, want) {
+		t.Errorf("it claims %q, want %q", got, want)
 	}
 }
