@@ -194,7 +194,8 @@ func TestRequestsOfTheDoors(t *testing.T) {
 		if all > row.requests*files || requests["FSYNC"]+requests["FSYNCDIR"] != row.syncs*files {
 			t.Errorf("%s: want at most %d requests a file, and %d syncs", row.name, row.requests, row.syncs)
 		}
-		if atLeader/files > row.atLeader {
+		// A change that has not reached the leader would not survive a power cut.
+		if atLeader/files > row.atLeader || row.syncs > 0 && atLeader < files {
 			t.Errorf("%s: want %d at the leader a file", row.name, row.atLeader)
 		}
 	}
@@ -211,6 +212,29 @@ func TestAnUploadsETagHoldsOnEachMount(t *testing.T) {
 			t.Errorf("the upload has %s, the download %s", tag, seen)
 		}
 		there.send(there.webDAV, "PUT", "a", "If-Match", tag)
+	}
+}
+
+// The rename of a plain upload does not wait for the leader, and must still keep what the file had.
+func TestAnUploadKeepsTheAttributesOfItsFile(t *testing.T) {
+	d := serve(t, 2)
+	c := openDoors(t, d.paths[0]+"/files")
+	here, there := c.top+"/a", d.paths[1]+"/files/a"
+	succeed(t, os.WriteFile(here, []byte("old"), 0o640), os.Link(here, here+".link"))
+	succeed(t, os.Chown(here, 1234, 5678), unix.Setxattr(here, "user.colour", []byte("gold"), 0))
+	c.send(c.webDAV, "PUT", "a")
+
+	var st unix.Stat_t
+	colour := make([]byte, len("gold"))
+	_, err := unix.Getxattr(there, "user.colour", colour)
+	succeed(t, err, unix.Stat(there, &st))
+	if st.Mode&0o7777 != 0o640 || st.Uid != 1234 || st.Gid != 5678 || string(colour) != "gold" {
+		t.Errorf("mode %o, owner %d:%d, colour %q", st.Mode, st.Uid, st.Gid, colour)
+	}
+	for name, want := range map[string]string{there: doorContent, there + ".link": "old"} {
+		if got, err := os.ReadFile(name); err != nil || string(got) != want {
+			t.Errorf("%s has %.20q: %v", name, got, err)
+		}
 	}
 }
 
