@@ -15,6 +15,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -61,6 +63,24 @@ func expectBytes(name string, got, want []byte, err error) error {
 		return fmt.Errorf("%s has other bytes: %.100q", name, got)
 	}
 	return err
+}
+
+// expectConcatenated checks that a file consists of the files of a set, in any order.
+func expectConcatenated(file string, s fileSet) error {
+	all, err := os.ReadFile(file)
+	if err != nil || len(all) != s.count*s.size {
+		return cmp.Or(err, fmt.Errorf("got %d bytes, want %d", len(all), s.count*s.size))
+	}
+	got := map[string]bool{}
+	for content := range slices.Chunk(all, s.size) {
+		got[string(content)] = true
+	}
+	return eachFile(func(name string, content []byte) error {
+		if !got[string(content)] {
+			return fmt.Errorf("the download lacks the bytes of %s", name)
+		}
+		return nil
+	})(s)
 }
 
 // webClient speaks HTTP/1.1 over TLS, and keeps its connections.
@@ -255,18 +275,30 @@ func releaseSteps(m *benchMachine, way func(fileSet) (command string, visitor *w
 			stop := visitor.keepAsking(front)
 			began := time.Now()
 			err = m.fromAfar(dir, "%s", command)
-			took := time.Since(began)
-			if waited = stop(); err != nil {
-				return 0, err
+			took, longest := time.Since(began), stop()
+			if err == nil {
+				err = visitor.expectSite(front, page, s)
 			}
-			visitor.await(front)
-			got, err := visitor.ask("GET", front, nil)
-			return took, expectBytes(front, got, page, err)
+			if err == nil {
+				waited = longest
+			}
+			return took, err
 		}}
 	}
 	all, onlyFront := func(s fileSet) int { return s.count }, func(fileSet) int { return 0 }
 	longestWait := benchStep{"a visitor's longest wait in that", true, func(fileSet) (time.Duration, error) { return waited, nil }}
 	return []benchStep{deploy("all new", all), deploy("one changed", onlyFront), deploy("all changed", all), longestWait}
+}
+
+// expectSite compares the front page, and the files of a set below it.
+func (c *webClient) expectSite(front string, page []byte, s fileSet) error {
+	expect := func(name string, content []byte) error {
+		address := front + strings.TrimPrefix(name, s.name+"/")
+		got, err := c.ask("GET", address, nil)
+		return expectBytes(address, got, content, err)
+	}
+	c.await(front)
+	return cmp.Or(expect("", page), eachFile(expect)(s))
 }
 
 // keepAsking visits a page again and again. stop returns the longest time between two answers.

@@ -135,6 +135,11 @@ func outcome(cmd *exec.Cmd) error {
 	return nil
 }
 
+// compareIn returns the work of comparing a set with its copy in a directory of the machine.
+func (m *benchMachine) compareIn(dir string) func(fileSet) error {
+	return func(s fileSet) error { return m.here("diff -rq %s/%s %s/%[2]s", setsInside, s.name, dir) }
+}
+
 // copyTo returns the work of putting a set durably into a directory of the machine.
 func (m *benchMachine) copyTo(dir string) func(fileSet) error {
 	return func(s fileSet) error {

@@ -3,6 +3,7 @@
 package systemd_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -35,7 +36,7 @@ func mountSteps(m *benchMachine) []benchStep {
 	read := func(s fileSet) error {
 		return m.here("[ $(find %s/%s -type f -exec cat {} + | wc -c) = %d ]", dir, s.name, s.count*s.size)
 	}
-	return []benchStep{timed("copy and fsync", m.copyTo(dir)), timed("read", read)}
+	return []benchStep{timed("copy and fsync", m.copyTo(dir)), timed("read", read).checkedBy(m.compareIn(dir))}
 }
 
 func ourNFS(m *benchMachine) []benchStep {
@@ -75,10 +76,17 @@ func nfsSteps(m *benchMachine, dir string) []benchStep {
 		}
 		return m.copyTo(dir)(s)
 	}
+	received := filepath.Join(m.t.TempDir(), "received")
 	download := func(s fileSet) error {
-		return m.fromAfar(s.dir, "[ $(find %s -type f | %s nfs-cat %s | wc -c) = %d ]", s.name, each, url, s.count*s.size)
+		return m.fromAfar(s.dir, "find %s -type f | %s nfs-cat %s >>%s", s.name, each, url, received)
 	}
-	return []benchStep{timed("upload", upload).after(makeDirs).forSmall(), timed("download", download).after(copyLarge)}
+	compare := func(s fileSet) error {
+		return errors.Join(expectConcatenated(received, s), os.Remove(received), m.compareIn(dir)(s))
+	}
+	return []benchStep{
+		timed("upload", upload).after(makeDirs).forSmall(),
+		timed("download", download).after(copyLarge).checkedBy(compare),
+	}
 }
 
 func ourS3(m *benchMachine) []benchStep {
@@ -141,12 +149,19 @@ func ourPage(m *benchMachine) []benchStep {
 	upload := func(name string, content []byte) error {
 		return c.send("POST", fmt.Sprintf("/%s?drive=upload&time=0&offset=0&size=%d", name, len(content)), content)
 	}
-	return []benchStep{timed("upload", eachFile(upload)), timed("list", c.list("GET", "?drive=list")).forSmall()}
+	return pageSteps(c, upload, "?drive=list")
 }
 
 func nginxUploads(m *benchMachine) []benchStep {
 	c := m.nginx("page")
-	return []benchStep{timed("upload", eachFile(c.put)), timed("list", c.list("GET", "")).forSmall()}
+	return pageSteps(c, c.put, "")
+}
+
+func pageSteps(c *webClient, upload func(name string, content []byte) error, listQuery string) []benchStep {
+	return []benchStep{
+		timed("upload", eachFile(upload)).checkedBy(c.download("/")),
+		timed("list", c.list("GET", listQuery)).forSmall(),
+	}
 }
 
 // nginxConfig has the peer's sites, and the program behind each proxy, which serves the sets.

@@ -126,6 +126,19 @@ func (b benchStep) after(prepare func(fileSet) error) benchStep {
 	return b
 }
 
+// checkedBy returns the step with a check of its result, whose time does not count.
+func (b benchStep) checkedBy(verify func(fileSet) error) benchStep {
+	run := b.run
+	b.run = func(s fileSet) (time.Duration, error) {
+		took, err := run(s)
+		if err != nil {
+			return 0, err
+		}
+		return took, verify(s)
+	}
+	return b
+}
+
 func (b benchStep) forSmall() benchStep {
 	b.onlySmall = true
 	return b
