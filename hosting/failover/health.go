@@ -32,8 +32,9 @@ const (
 	longestLimit = 24 * time.Hour
 	// healedAfter is how long a command must answer for its restarts to be forgotten.
 	healedAfter = time.Hour
-	// directAnswers may follow a search that has found no proxy, unless a check fails.
-	directAnswers = 11
+	// directAnswers in a row without a proxy show that the server has the port itself. One would
+	// not do, since a container that crashes may take its proxy along before the search.
+	directAnswers = 12
 	// recoveryBytes between two checks show that a starting command makes progress.
 	recoveryBytes = 256 << 10
 )
@@ -77,8 +78,7 @@ func Address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Ito
 // PortCheck follows one command. The zero value is ready.
 type PortCheck struct {
 	proxied atomic.Bool
-	// direct counts down the answers that need no search for a proxy, which reads all processes.
-	direct atomic.Int32
+	direct  atomic.Int64 // answers in a row without a proxy
 }
 
 // Check connects, half-closes, and expects a byte or the end. The kernel accepts connections for
@@ -89,7 +89,7 @@ func (c *PortCheck) Check(ctx context.Context, port int) error {
 		c.direct.Store(0) // the next listener may be another one
 		return err
 	}
-	if spoke || c.direct.Add(-1) >= 0 {
+	if spoke || !c.searchIsDue() {
 		return nil
 	}
 	switch inner := behindProxy(port); {
@@ -98,10 +98,18 @@ func (c *PortCheck) Check(ctx context.Context, port int) error {
 		_, err = knock(ctx, inner)
 	case c.proxied.Load(): // the connection has ended with the proxy, whose container has crashed
 		err = syscall.ECONNRESET
-	default:
-		c.direct.Store(directAnswers)
 	}
 	return err
+}
+
+// searchIsDue counts an answer. The search for a proxy reads all processes, so it becomes rare for
+// a server that has the port itself.
+func (c *PortCheck) searchIsDue() bool {
+	if c.proxied.Load() {
+		return true
+	}
+	n := c.direct.Add(1)
+	return n < directAnswers || n%directAnswers == 0
 }
 
 // knock also reports whether the answer was a byte.

@@ -36,19 +36,25 @@ func TestAPortThatWasOnlyOpenedIsNoAnswer(t *testing.T) {
 }
 
 func TestAServerOfItsOwnSparesTheSearchUntilItFails(t *testing.T) {
-	l, port := listen(t)
-	go endEach(l)
 	var c PortCheck
-	for i := range 2 * (directAnswers + 1) {
-		check(t, c.Check(t.Context(), port))
-		if left, want := int(c.direct.Load()), directAnswers-i%(directAnswers+1); left != want {
-			t.Fatalf("after check %d, the next search is %d answers away, want %d", i, left, want)
+	searches := func() (count int) {
+		for range directAnswers {
+			if c.searchIsDue() {
+				count++
+			}
 		}
+		return count
 	}
-	check(t, c.Check(t.Context(), port))
+	if first, later := searches(), searches(); first != directAnswers || later != 1 {
+		t.Errorf("%d searches in the first minute, and %d in the second", first, later)
+	}
+	l, port := listen(t)
 	l.Close()
-	if c.Check(t.Context(), port) == nil || c.direct.Load() != 0 {
+	if c.Check(t.Context(), port) == nil || searches() != directAnswers {
 		t.Error("the next listener would not be examined")
+	}
+	if c.proxied.Store(true); searches() != directAnswers {
+		t.Error("a port that has had a proxy is not examined at each answer")
 	}
 }
 
@@ -83,6 +89,11 @@ func TestDockersProxyIsNoAnswer(t *testing.T) {
 	go endEach(again)
 	go endEach(inner)
 	var check PortCheck
+	other, otherPort := listen(t)
+	go endEach(other)
+	if err := check.Check(t.Context(), otherPort); err != nil { // as if a first proxy had just died
+		t.Fatal(err)
+	}
 	alive := check.Check(t.Context(), port)
 	inner.Close()
 	if dead := check.Check(t.Context(), port); alive != nil || dead == nil {
