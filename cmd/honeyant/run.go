@@ -171,15 +171,15 @@ func (f *runFlags) run(ctx context.Context, o *options, spec failover.GuardSpec)
 	f.standFor(ctx, &colony, machine)
 	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: spec.StopSignal, StopTimeout: spec.StopTimeout, Signals: signals, Say: say, Health: colony.Health,
 		Processes: machine.Processes, Replaced: f.replaced,
-		Start: func(epoch uint64, d time.Duration) (failover.Process, error) {
+		Start: func(epoch uint64, until time.Time) (failover.Process, error) {
 			if err := failover.CheckFree(f.port); err != nil {
 				return nil, err
 			}
 			spec.Env = []string{fmt.Sprint("HONEYANT_EPOCH=", epoch)}
 			if f.stored {
-				return f.data.Start(f.latest().Version, spec, lock, d)
+				return f.data.Start(f.latest().Version, spec, lock, until)
 			}
-			return failover.StartGuard(spec, lock, d)
+			return failover.StartGuard(spec, lock, until)
 		}}
 	return r.Run(context.WithoutCancel(ctx))
 }

@@ -108,12 +108,11 @@ func (m *JobMachine) prepare(ctx context.Context, live spec.LiveApp, j *spec.Job
 	if j.Worker { // it may be in the middle of a task, as the application's command may
 		spec.StopTimeout = failover.DefaultStopTimeout
 	}
-	return func(d time.Duration) (JobProcess, error) {
-		began := time.Now()
+	return func(until time.Time) (JobProcess, error) {
 		if !endMarked(mark) {
 			return nil, errors.New("processes of an earlier run outlive SIGKILL in the container")
 		}
-		p, err := failover.StartGuard(spec, lock, d-time.Since(began))
+		p, err := failover.StartGuard(spec, lock, until)
 		if err != nil {
 			return nil, err
 		}

@@ -73,7 +73,7 @@ func TestEachFieldOfAJobReachesItsContainer(t *testing.T) {
 		if lack != nil {
 			t.Fatalf("container %q: %s", name, lack.Text)
 		}
-		p, err := start(time.Hour)
+		p, err := start(time.Now().Add(time.Hour))
 		if err != nil {
 			t.Fatal(err)
 		}

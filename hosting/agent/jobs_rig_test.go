@@ -209,7 +209,7 @@ func (m *machine) die() {
 func (m *machine) runJob(ctx context.Context, id spec.JobID, power chan struct{}) {
 	r := JobRunner{Colony: m.colony(power), Job: id, Self: m.id, Machine: m.id.String(), Allowed: m.allowed, Say: func(string) {}}
 	r.Prepare = func(context.Context, spec.LiveApp, *spec.Job) (start StartJob, lack *spec.Problem) {
-		start = func(d time.Duration) (JobProcess, error) { return m.start(d, power), nil }
+		start = func(until time.Time) (JobProcess, error) { return m.start(time.Until(until), power), nil }
 		var meanwhile func()
 		m.with(func() {
 			meanwhile = m.preparing
@@ -239,7 +239,7 @@ func (g *guard) order(d time.Duration) {
 	}
 }
 
-func (g *guard) Extend(d time.Duration)         { g.order(max(d, 1)) }
+func (g *guard) Extend(until time.Time)         { g.order(max(time.Until(until), 1)) }
 func (g *guard) Stop()                          { g.order(-1) }
 func (g *guard) Kill()                          { g.order(0) }
 func (g *guard) Ended() <-chan failover.Outcome { return g.ended }

@@ -38,14 +38,14 @@ var (
 
 // JobProcess is a started command. See failover.Guard.
 type JobProcess interface {
-	Extend(time.Duration)
+	Extend(until time.Time)
 	Stop()
 	Kill()
 	Ended() <-chan failover.Outcome
 }
 
-// StartJob runs a command under a guard, which kills it after d.
-type StartJob func(d time.Duration) (JobProcess, error)
+// StartJob runs a command under a guard, which kills it at the given time.
+type StartJob func(until time.Time) (JobProcess, error)
 
 // JobRunner carries out one run of a job.
 type JobRunner struct {
@@ -228,7 +228,7 @@ func (r *JobRunner) withdraw(ctx context.Context) error {
 
 // execute returns when the command and its descendants are gone. sent is the time of the claim.
 func (r *JobRunner) execute(ctx context.Context, start StartJob, sent time.Time) ending {
-	p, err := start(permit - time.Since(sent))
+	p, err := start(sent.Add(permit))
 	if err != nil {
 		return ending{result: spec.RunFailed, why: fmt.Sprintf("It could not start on %s: %.400s.", r.Machine, err)}
 	}
@@ -265,7 +265,7 @@ func (r *JobRunner) execute(ctx context.Context, start StartJob, sent time.Time)
 			p.Kill()
 		case err == nil:
 			sent = asked
-			p.Extend(permit - time.Since(sent))
+			p.Extend(sent.Add(permit))
 			stop(r.reasonToStop(ctx, removed))
 		}
 	}

@@ -41,7 +41,9 @@ func (w *crewWorld) runnerOn(m *machine) JobRunner {
 		return nil
 	}}
 	prepare := func(context.Context, spec.LiveApp, *spec.Job) (StartJob, *spec.Problem) {
-		return func(d time.Duration) (JobProcess, error) { return m.startAs("worker", d, power), nil }, nil
+		return func(until time.Time) (JobProcess, error) {
+			return m.startAs("worker", time.Until(until), power), nil
+		}, nil
 	}
 	return JobRunner{Colony: colony, Job: theWorker, Self: m.id, Machine: m.id.String(), Allowed: m.allowed, Say: func(string) {}, Prepare: prepare}
 }

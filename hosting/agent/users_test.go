@@ -66,7 +66,7 @@ func runProbe(t *testing.T, m *JobMachine, id spec.JobID) {
 	if lack != nil {
 		t.Fatal(lack.Text)
 	}
-	p, err := start(time.Hour)
+	p, err := start(time.Now().Add(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}

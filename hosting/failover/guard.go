@@ -88,10 +88,10 @@ type Guard struct {
 	ended      chan Outcome
 }
 
-// StartGuard runs the command for d, unless Extend is called. The guard and the command inherit
-// lock. The caller must have no other children: if the guard dies, all are killed.
-func StartGuard(s GuardSpec, lock *Lock, d time.Duration) (*Guard, error) {
-	permitted, err := newPermission(d)
+// StartGuard runs the command until the given time, unless Extend is called. The guard and the
+// command inherit lock. The caller must have no other children: if the guard dies, all are killed.
+func StartGuard(s GuardSpec, lock *Lock, until time.Time) (*Guard, error) {
+	permitted, err := newPermission(until)
 	if err != nil {
 		return nil, err
 	}
@@ -147,8 +147,8 @@ func startGuard(s GuardSpec, lock *Lock, permitted permission) (*Guard, error) {
 // send ignores errors: a guard that has gone has an outcome.
 func (p *Guard) send(message any) { _ = p.orders.Encode(message) }
 
-// Extend lets the command run for d from now on, unless its time has run out.
-func (p *Guard) Extend(d time.Duration) { p.permission.extend(d) }
+// Extend lets the command run until the given time, unless its time has run out.
+func (p *Guard) Extend(until time.Time) { p.permission.extend(until) }
 
 // Signal passes a signal to the command. One that IsStopSignal reaches its descendants too, as with
 // Stop.

@@ -116,8 +116,8 @@ func TestAStopDoesNotOutlastThePermission(t *testing.T) {
 		end    func(*Guard)
 	}{
 		"kill":            {deaf + "; exit 9", (*Guard).Stop, (*Guard).Kill},
-		"its time is up":  {deaf + "; exit 9", (*Guard).Stop, func(p *Guard) { p.Extend(10 * time.Millisecond) }},
-		"after a failure": {deaf + " & " + untilReady + "; exit 3", func(*Guard) {}, func(p *Guard) { p.Extend(10 * time.Millisecond) }},
+		"its time is up":  {deaf + "; exit 9", (*Guard).Stop, func(p *Guard) { p.Extend(in(10 * time.Millisecond)) }},
+		"after a failure": {deaf + " & " + untilReady + "; exit 3", func(*Guard) {}, func(p *Guard) { p.Extend(in(10 * time.Millisecond)) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := start(t, shell(c.script))

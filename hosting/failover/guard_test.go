@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	case "caller":
 		var lock *Lock
 		if lock, err = TakeLock(context.Background(), "lock", func() {}); err == nil {
-			if _, err = StartGuard(shell(family), lock, time.Hour); err == nil {
+			if _, err = StartGuard(shell(family), lock, in(time.Hour)); err == nil {
 				time.Sleep(patience)
 			}
 		}
@@ -61,6 +61,8 @@ func check(t *testing.T, err error) {
 	}
 }
 
+func in(d time.Duration) time.Time { return time.Now().Add(d) }
+
 // start runs s in a new working directory.
 func start(t *testing.T, s GuardSpec) *Guard {
 	t.Helper()
@@ -68,7 +70,7 @@ func start(t *testing.T, s GuardSpec) *Guard {
 	lock, err := TakeLock(t.Context(), "lock", nil)
 	check(t, err)
 	t.Cleanup(func() { lock.Close() })
-	p, err := StartGuard(s, lock, time.Hour)
+	p, err := StartGuard(s, lock, in(time.Hour))
 	check(t, err)
 	t.Cleanup(p.Kill)
 	return p
@@ -150,7 +152,7 @@ func TestNothingOutlivesTheCommand(t *testing.T) {
 	}{
 		"a signal":       {func(p *Guard, _ int) { p.Signal(syscall.SIGTERM) }, Outcome{Code: 143}},
 		"kill":           {func(p *Guard, _ int) { p.Kill() }, Outcome{Code: 137, Killed: true}},
-		"its time is up": {func(p *Guard, _ int) { p.Extend(10 * time.Millisecond) }, Outcome{Code: 137, Killed: true}},
+		"its time is up": {func(p *Guard, _ int) { p.Extend(in(10 * time.Millisecond)) }, Outcome{Code: 137, Killed: true}},
 		"the guard dies": {func(_ *Guard, guard int) { syscall.Kill(guard, syscall.SIGKILL) }, Outcome{Error: "guard process has died"}},
 	} {
 		t.Run(name, func(t *testing.T) {

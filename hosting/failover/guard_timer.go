@@ -13,13 +13,13 @@ import (
 // permission is a timerfd. In doubt it has run out.
 type permission struct{ timer *os.File }
 
-func newPermission(d time.Duration) (permission, error) {
+func newPermission(until time.Time) (permission, error) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_CLOEXEC)
 	if err != nil {
 		return permission{}, os.NewSyscallError("timerfd_create", err)
 	}
 	p := permission{os.NewFile(uintptr(fd), "permission")}
-	p.set(d)
+	p.set(until)
 	return p, nil
 }
 
@@ -30,16 +30,23 @@ func (p permission) control(f func(fd int)) {
 	}
 }
 
-// set asks for a nanosecond at least, since 0 would disarm the timer.
-func (p permission) set(d time.Duration) {
-	left := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(max(d, 1)))}
-	p.control(func(fd int) { _ = unix.TimerfdSettime(fd, 0, &left, nil) }) // else the earlier time holds
+// set gives the kernel a point in time, since a duration would begin only after a pause of this
+// process. The kernel's clock is read first, so that a pause can only make that point earlier.
+func (p permission) set(until time.Time) {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // else the point is earlier too
+	at := max(now.Nano()+int64(time.Until(until)), 1) // 0 would disarm the timer
+	end := unix.ItimerSpec{Value: unix.NsecToTimespec(at)}
+	p.control(func(fd int) {
+		_ = unix.TimerfdSettime(fd, unix.TFD_TIMER_ABSTIME, &end, nil) // else the earlier time holds
+	})
 }
 
-// extend does not revive a permission that has run out.
-func (p permission) extend(d time.Duration) {
+// extend leaves a permission that has run out. If that happens between the two calls, the command
+// is either killed or runs until the new time, and both are safe.
+func (p permission) extend(until time.Time) {
 	if p.holds() {
-		p.set(d)
+		p.set(until)
 	}
 }
 

@@ -9,33 +9,44 @@ import (
 )
 
 func TestAPermissionThatHasRunOutStaysSo(t *testing.T) {
-	for _, d := range []time.Duration{-time.Second, 0, time.Millisecond} {
-		p, err := newPermission(time.Hour)
+	for _, d := range []time.Duration{-1e6 * time.Hour, -time.Second, 0, time.Millisecond} {
+		p, err := newPermission(in(time.Hour))
 		check(t, err)
 		if !p.holds() {
 			t.Fatal("an hour is over at once")
 		}
-		p.extend(d)
+		p.extend(in(d))
 		p.await()
-		if p.extend(time.Hour); p.holds() {
+		if p.extend(in(time.Hour)); p.holds() {
 			t.Errorf("it holds again after %s", d)
 		}
 		check(t, p.timer.Close())
-		if p.extend(time.Hour); p.holds() {
+		if p.extend(in(time.Hour)); p.holds() {
 			t.Error("it holds without its timer")
 		}
 	}
 }
 
 func TestAnExtensionReplacesTheEarlierTime(t *testing.T) {
-	p, err := newPermission(time.Second)
+	p, err := newPermission(in(time.Second))
 	check(t, err)
 	defer p.timer.Close()
 	began := time.Now()
-	p.extend(time.Hour)
+	p.extend(in(time.Hour))
 	inTime := time.Since(began) < time.Second/2
 	if time.Sleep(time.Second); inTime && !p.holds() {
 		t.Error("the first time still counts")
+	}
+}
+
+func TestAPauseOfTheCallerDoesNotLengthenThePermission(t *testing.T) {
+	p, err := newPermission(in(time.Hour))
+	check(t, err)
+	defer p.timer.Close()
+	end := in(50 * time.Millisecond)
+	time.Sleep(time.Until(end))
+	if p.extend(end); p.holds() {
+		t.Error("it holds after its end")
 	}
 }
 
@@ -60,7 +71,7 @@ func TestExtensionsDoNotWakeTheGuard(t *testing.T) {
 	until(t, "the guard to sleep through extensions", func() bool {
 		before := wakeUps()
 		for range 10 {
-			p.Extend(time.Hour)
+			p.Extend(in(time.Hour))
 			time.Sleep(5 * time.Millisecond)
 		}
 		return before > 0 && wakeUps() == before

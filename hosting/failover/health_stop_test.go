@@ -36,7 +36,7 @@ type slowProcess struct{ *slowStop }
 
 func (s *slowStop) Ended(context.Context, End) (int, error) { s.alarms.Add(1); return 0, nil }
 
-func (p slowProcess) Extend(time.Duration)     {}
+func (p slowProcess) Extend(time.Time)         {}
 func (p slowProcess) Kill()                    {}
 func (p slowProcess) Signal(syscall.Signal)    { p.Stop() }
 func (p slowProcess) Started() <-chan struct{} { return p.started }
@@ -60,7 +60,7 @@ func TestASlowStopIsNoHang(t *testing.T) {
 			}}
 			signals := make(chan os.Signal, 1)
 			r := &Runner{Colony: s, Health: health, Timeout: DefaultTimeout, Signals: signals, Say: func(string) {},
-				Start: func(uint64, time.Duration) (Process, error) { return slowProcess{s}, nil }}
+				Start: func(uint64, time.Time) (Process, error) { return slowProcess{s}, nil }}
 			time.AfterFunc(time.Minute, func() {
 				s.leave.Store(handOver)
 				if !handOver {

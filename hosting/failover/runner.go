@@ -57,7 +57,7 @@ type Colony interface {
 
 // Process is a started command. See Guard.
 type Process interface {
-	Extend(time.Duration)
+	Extend(until time.Time)
 	Signal(syscall.Signal)
 	Stop()
 	Kill()
@@ -68,7 +68,7 @@ type Process interface {
 // Runner is one machine's part of a service.
 type Runner struct {
 	Colony      Colony
-	Start       func(epoch uint64, d time.Duration) (Process, error) // for d, unless it is extended
+	Start       func(epoch uint64, until time.Time) (Process, error) // see StartGuard
 	Timeout     time.Duration
 	StopSignal  syscall.Signal // of the command's GuardSpec, as is StopTimeout
 	StopTimeout time.Duration
@@ -289,7 +289,7 @@ type tenure struct {
 // serve runs the command, and releases the directory unless it had to kill it, or restarts it.
 func (t *tenure) serve(ctx context.Context) (out Outcome, err error) {
 	t.say("starting the command, epoch %d", t.epoch)
-	p, err := t.Start(t.epoch, time.Until(t.until))
+	p, err := t.Start(t.epoch, t.until)
 	began := time.Now()
 	if err == nil {
 		out = t.follow(ctx, p)
@@ -390,7 +390,7 @@ func (t *tenure) follow(ctx context.Context, p Process) Outcome {
 				p.Kill()
 			default:
 				t.granted = a.Timeout
-				p.Extend(time.Until(a.until))
+				p.Extend(a.until)
 				if a.Verb == Leave && !t.leaving {
 					t.say("stopping the command for a hand-over")
 					t.leaving = true

@@ -73,7 +73,7 @@ func launchProbe(t *testing.T, colony registry.Client, machine string, release s
 	defer lock.Close()
 	user := &syscall.Credential{Uid: isolationtest.User, Gid: isolationtest.User, Groups: []uint32{isolationtest.User}}
 	p, err := k.Start(1, failover.GuardSpec{Path: command[0], Args: command, Dir: k.Dir, User: user, LowPort: lowPort,
-		StopSignal: syscall.SIGTERM, StopTimeout: time.Minute}, lock, time.Hour)
+		StopSignal: syscall.SIGTERM, StopTimeout: time.Minute}, lock, time.Now().Add(time.Hour))
 	if err != nil {
 		t.Fatal(err)
 	}

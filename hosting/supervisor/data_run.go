@@ -89,7 +89,7 @@ func (r *run) known() facts {
 }
 
 // Start is failover.StartGuard, by way of Launch, for a version of the definition.
-func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failover.Lock, d time.Duration) (failover.Process, error) {
+func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failover.Lock, until time.Time) (failover.Process, error) {
 	l := launch{Service: k.Service, Program: spec.Path, Args: spec.Args, LowPort: spec.LowPort}
 	l.Version, l.User, l.UserEnv = version, spec.User, spec.UserEnv
 	text, err := json.Marshal(l)
@@ -110,7 +110,7 @@ func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failove
 	r.started = r.lastRead
 	r.answered = make(chan struct{}, 1)
 	k.run.Store(r)
-	r.Guard, err = failover.StartGuard(spec, lock, d)
+	r.Guard, err = failover.StartGuard(spec, lock, until)
 	if err != nil {
 		r.close()
 		return nil, err

@@ -65,7 +65,7 @@ type fakeCommand struct {
 	ended   chan failover.Outcome
 }
 
-func (f *fakeCommand) Extend(d time.Duration)         { f.timer.Reset(d) }
+func (f *fakeCommand) Extend(until time.Time)         { f.timer.Reset(time.Until(until)) }
 func (f *fakeCommand) Kill()                          { f.end(failover.Outcome{Code: 137, Killed: true}) }
 func (f *fakeCommand) Started() <-chan struct{}       { return f.started }
 func (f *fakeCommand) Ended() <-chan failover.Outcome { return f.ended }
@@ -134,7 +134,7 @@ func (s *oneService) run(id honeyant.NodeID) *serviceRunner {
 			defer r.mu.Unlock()
 			r.said += text + "\n"
 		},
-		Start: func(_ uint64, d time.Duration) (failover.Process, error) { return s.start(id, d), nil }}
+		Start: func(_ uint64, until time.Time) (failover.Process, error) { return s.start(id, time.Until(until)), nil }}
 	go func() {
 		defer close(r.done)
 		r.code, r.err = runner.Run(context.Background())
