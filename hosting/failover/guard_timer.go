@@ -38,7 +38,7 @@ func (p permission) set(until time.Time) {
 	at := max(now.Nano()+int64(time.Until(until)), 1) // 0 would disarm the timer
 	end := unix.ItimerSpec{Value: unix.NsecToTimespec(at)}
 	p.control(func(fd int) {
-		_ = unix.TimerfdSettime(fd, unix.TFD_TIMER_ABSTIME, &end, nil) // else the earlier time holds
+		_ = unix.TimerfdSettime(fd, unix.TFD_TIMER_ABSTIME, &end, nil) // else the old time holds
 	})
 }
 

@@ -88,7 +88,7 @@ func TestSupervisingAServiceTakesLittleMemory(t *testing.T) {
 	if sum, trace := initialised(c); sum == 0 || sum > mostInitialised {
 		t.Fatalf("the initialisers allocate %d KiB in each process; use lazyregexp or sync.OnceValue:\n%s", sum>>10, trace)
 	}
-	// The host must not count: huge pages round each heap up, and each processor has its own caches.
+	// Huge pages would round each heap up, and each processor has its own caches.
 	t.Setenv("GODEBUG", "disablethp=1")
 	t.Setenv("GOMAXPROCS", "2")
 	runners, guards := runServices(c, 1)
