@@ -151,6 +151,24 @@ func TestNoProcessOutlivesItsBuild(t *testing.T) {
 	}
 }
 
+func TestABuildThatFillsTheDiskFailsAndGivesItBack(t *testing.T) {
+	if !isolationtest.OnMachine(t) {
+		return
+	}
+	must(t, os.MkdirAll(machine.dir(), 0o700))
+	must(t, syscall.Mount("tmpfs", machine.dir(), "tmpfs", 0, "size=1m,mode=700"))
+	for _, line := range []string{"cat /dev/zero >large; true", "cat /dev/zero >~/large", "cat /dev/zero >/tmp/large; sleep 600"} {
+		w := open(t, func(string) {})
+		if err := w.Run(t.Context(), line, nil); !strings.Contains(fmt.Sprint(err), "would fill the disk") {
+			t.Errorf("%s: %v", line, err)
+		}
+		must(t, w.Close())
+		if got := output(t, "echo room >file; cat file"); got != "room" {
+			t.Errorf("after %s, the next build says %q", line, got)
+		}
+	}
+}
+
 func TestSweepRemovesOnlyWhatNobodyNeeds(t *testing.T) {
 	if !isolationtest.OnMachine(t) {
 		return

@@ -60,6 +60,9 @@ func (w *Workspace) Run(ctx context.Context, line string, variables map[string]s
 		defer stopScope(unit)
 	}
 	err := w.execute(ctx, w.order(line, variables), w.command(unit, limit))
+	if full := w.checkRoom(0); full != nil { // a quick build may have ignored a failed write
+		stop(full)
+	}
 	exit, hasExited := errors.AsType[*exec.ExitError](err)
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, context.Canceled):

@@ -136,13 +136,17 @@ func (w *Workspace) makeDirs() (err error) {
 	return err
 }
 
-// Close deletes the workspace, and a cache that has grown too large.
+// Close deletes the workspace, and a cache that has grown too large or may have filled the disk.
 func (w *Workspace) Close() error {
 	defer w.unlock()
 	if w.files != nil {
 		_ = w.files.Close() // it is deleted anyway
 	}
-	return errors.Join(os.RemoveAll(w.machine.work()), trimCache(w.cache))
+	trim := trimCache
+	if w.checkRoom(0) != nil {
+		trim = os.RemoveAll
+	}
+	return errors.Join(os.RemoveAll(w.machine.work()), trim(w.cache))
 }
 
 // Fill copies the sources from a store. Nothing but root can reach the workspace yet.
