@@ -55,7 +55,7 @@ func buildRelease(ctx context.Context, a *Application, next *spec.ReleaseRecord)
 	case a.IsLive():
 		return fmt.Errorf("%s\nNothing was changed, and release %d stays live", honeyant.Plain(err), a.Live.Release.Number)
 	}
-	return fmt.Errorf("%s\nNothing was deployed. When you try again, give the same flags", honeyant.Plain(err))
+	return fmt.Errorf("%s\nNothing was deployed. When you try again, give the same flags, and any variables with --env-file", honeyant.Plain(err))
 }
 
 func (b *builder) complete(ctx context.Context) error {

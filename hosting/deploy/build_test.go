@@ -134,6 +134,58 @@ func TestABuildReplacesWhatAMigrationHasBuiltButNoData(t *testing.T) {
 	r.runs(3, "static/cart.js=migrated uploads/photo=visitor")
 }
 
+func TestABuildReplacesNoUploadThatIsNotSaved(t *testing.T) {
+	r := newBuildRig(t)
+	if r == nil {
+		return
+	}
+	r.deploy("index.php=1", source.Request{Sites: []string{"shop.test"}, PHP: true, Build: new("printf 1 >page")})
+	r.deployer = func(a *Application, next *spec.ReleaseRecord) (Outcome, error) {
+		r.ok(stage(r.Context(), a, next, controller.Request{}))
+		r.write(a.Dir(), "page=rendered logo=visitor")
+		return a.run(r.Context(), next, next.Named(), controller.Request{})
+	}
+	r.deploy("index.php=1", source.Request{Build: new("printf 2 | tee page logo")})
+	r.runs(2, "page=2 logo=visitor")
+
+	r.deployer = nil
+	r.deploy("index.php=2", source.Request{})
+	r.says("Replaces logo")
+	r.runs(3, "logo=2")
+	r.goBack(RollbackTarget{})
+	r.runs(4, "logo=visitor")
+}
+
+func TestTheTryAfterAFailedFirstBuild(t *testing.T) {
+	r := newBuildRig(t)
+	if r == nil {
+		return
+	}
+	request := source.Request{Sites: []string{"shop.test"}, Public: "dist", Build: new(`test -n "$KEY" && mkdir dist && printf "$KEY" >dist/index.html`)}
+	r.refuses("page=1", request, "give the same flags")
+	r.refuses("page=1", source.Request{}, "Say how it runs")
+	request.Env = map[string]string{"KEY": "given"}
+	r.deploy("page=1", request)
+	r.runs(1, "dist/index.html=given")
+}
+
+func TestContainersGetNoUserFromAFailedFirstBuild(t *testing.T) {
+	r := newBuildRig(t)
+	if r == nil {
+		return
+	}
+	r.refuses("index.php=1", source.Request{Sites: []string{"shop.test"}, PHP: true, Build: new("false")}, "exit code 1")
+	r.ok(os.Mkdir(r.Mount+"/apps/shop/.private", 0o700)) // the command makes it before the build
+	r.deploy(webProject, source.Request{Sites: []string{"shop.test"}})
+	app, err := spec.LoadApp(r.Context(), r.store, "shop")
+	r.ok(err)
+	dir, err := os.Stat(r.Mount + "/apps/shop")
+	r.ok(err)
+	if app.UID != 0 || spec.OwnerOf(dir) != 0 {
+		t.Errorf("the project has the user %d, and its directory %d", app.UID, spec.OwnerOf(dir))
+	}
+}
+
 func TestABuildTakesThePlaceOfIgnoredDependencies(t *testing.T) {
 	r := newBuildRig(t)
 	if r == nil {

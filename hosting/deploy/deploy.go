@@ -197,7 +197,8 @@ func (a *Application) checkDefinitions(ctx context.Context, appSpec *spec.AppSpe
 // settle gives the application its record, its user and its directory.
 func (a *Application) settle(ctx context.Context, kind spec.AppKind, r *source.Request) (err error) {
 	uid, hadUser := a.App.UID, a.App.UID != 0
-	if kind == spec.ComposeApp && a.wasStatic { // its containers have their own users
+	// Containers have their own users. Static files or a failed first build may have left one.
+	if kind == spec.ComposeApp && a.Current == nil {
 		uid = 0
 	}
 	if uid == 0 && needsUser(kind) {
@@ -222,7 +223,10 @@ func (a *Application) settle(ctx context.Context, kind spec.AppKind, r *source.R
 	if a.wasStatic && (needsUser(kind) || hadUser) {
 		return giveFiles(ctx, a.Dir(), uid)
 	}
-	if _, err := os.Lstat(a.Dir()); err == nil && a.Current != nil {
+	switch _, err := os.Lstat(a.Dir()); {
+	case err == nil && hadUser && uid == 0:
+		return giveFiles(ctx, a.Dir(), uid)
+	case err == nil && a.Current != nil:
 		return nil
 	}
 	return makeClosed(a.Dir(), uid)

@@ -195,7 +195,9 @@ func (p *plan) decide(name string) error {
 	if above == stays && err == nil {
 		left, err = p.leaveData(name, found)
 	}
-	if p.built[name] && found != nil && !found.IsDir() && !left { // the deploy has saved it; see Replaces
+	// Frameworks rewrite what was built, also after the deploy has saved it. A file at a path that
+	// is neither a release's nor saved may be an upload, so it stays.
+	if p.built[name] && len(p.brought[name]) > 0 && found != nil && !found.IsDir() && !left {
 		p.brought[name] = append(p.brought[name], *found)
 		delete(p.own, name)
 	}
