@@ -245,7 +245,11 @@ func (r *JobRunner) execute(ctx context.Context, start StartJob, sent time.Time)
 	for {
 		select {
 		case out := <-p.Ended():
-			out.Forked = out.Forked && time.Since(began) < spec.ShortRun // else it has only left a helper
+			isShort := time.Since(began) < spec.ShortRun
+			out.Forked = out.Forked && isShort // else it has only left a helper
+			if isShort && r.Job.Worker {
+				return r.judgeShortRun(r.outcome(out, cut))
+			}
 			return r.outcome(out, cut)
 		case <-signalled:
 			signalled = nil

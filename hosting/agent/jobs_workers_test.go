@@ -12,7 +12,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/failover"
 )
 
-var theWorker = spec.JobID{App: "shop", Name: "mail", Worker: true}
+var theWorker = spec.JobID{App: "shop", Name: "mail-queue", Worker: true}
 
 // crewWorld has a PHP application with a worker. The rig fails a test in which that runs twice.
 type crewWorld struct {
@@ -79,7 +79,7 @@ func (w *crewWorld) deploy(number int, workers map[string]string) spec.Release {
 }
 
 func (w *crewWorld) goLive(number int) spec.Release {
-	r := w.deploy(number, map[string]string{"mail": "./mail"})
+	r := w.deploy(number, map[string]string{"mail-queue": "./mail"})
 	w.with(func() { w.open = r })
 	return r
 }
@@ -102,7 +102,7 @@ func TestAWorkerFollowsItsReleaseThroughTheGate(t *testing.T) {
 		w := newCrewWorld(t)
 		w.goLive(2)
 		w.after(time.Hour, true, 1)
-		next := w.deploy(3, map[string]string{"mail": "./mail"})
+		next := w.deploy(3, map[string]string{"mail-queue": "./mail"})
 		w.after(time.Second/2, false, 1)
 		w.after(time.Minute, false, 1)
 		w.with(func() { w.open = next })
@@ -212,6 +212,20 @@ func TestAWorkerMayEndAfterEachBatch(t *testing.T) {
 				t.Errorf("%d starts in five minutes", len(w.starts))
 			}
 		})
+	})
+}
+
+func TestALineThatEndsAtOnceIsNoWorkerUnlessItsNameSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newCrewWorld(t)
+		w.with(func() { w.length, w.code = time.Second, 0 })
+		live := w.deploy(2, map[string]string{"newsletter": "./send"})
+		w.with(func() { w.open = live })
+		time.Sleep(15 * time.Second)
+		all, err := spec.ListWorkers(t.Context(), w.person, live, time.Now())
+		if err != nil || all[0].State != spec.WorkerCrashing {
+			t.Errorf("%+v, %v", all, err)
+		}
 	})
 }
 
