@@ -18,7 +18,7 @@ func TestADockerfileRunsOnlyWhatNothingElseRuns(t *testing.T) {
 		"main.go=1":               "dockerfile",
 		startsWith("node app.js"): "dockerfile",
 		"index.html=1 package.json={} src/a.tsx=1": "dockerfile",
-		"index.html=1":                     "static",
+		"index.html=1":                     "--dockerfile, --public .",
 		"Procfile=web:server":              "command",
 		webProject:                         "compose",
 		"public/index.php=1":               "--php, --dockerfile",
@@ -31,7 +31,9 @@ func TestADockerfileRunsOnlyWhatNothingElseRuns(t *testing.T) {
 			if undecided, ok := errors.AsType[*source.Undecided](err); ok {
 				for _, way := range undecided.Ways {
 					got = append(got, way.Flag)
-					request.Choose(way)
+					if way.Flag == source.DockerfileFlag {
+						request.Choose(way)
+					}
 				}
 				if !r.deploy(loneImage+files, request).Release.Spec.Dockerfile {
 					t.Errorf("%s: the answer does not count", files)
@@ -42,6 +44,18 @@ func TestADockerfileRunsOnlyWhatNothingElseRuns(t *testing.T) {
 			}
 			if strings.Join(got, ", ") != want {
 				t.Errorf("%s: %q, want %s", files, got, want)
+			}
+		})
+	}
+}
+
+func TestStaticFilesBesideADockerfileStayStatic(t *testing.T) {
+	const files = loneImage + "index.html=1"
+	for first, public := range map[string]string{files: ".", "index.html=1": ""} {
+		play(t, func(r *rig) {
+			r.deploy(first, source.Request{Sites: php.Sites, Public: public})
+			if kind := r.deploy(files+" a.css=1", again).Release.Spec.Kind; kind != spec.StaticApp {
+				t.Errorf("after %s it is %s", first, kind)
 			}
 		})
 	}

@@ -1,5 +1,5 @@
 // This file decides whether a directory runs by its Dockerfile, and which of its files the build
-// sees. A directory that runs in another way without a flag keeps that way.
+// sees. A Compose file or a Procfile wins over it, but static files never do without a flag.
 
 package source
 
@@ -29,22 +29,27 @@ func (c *Checkout) readDockerfile(dir string) {
 	}
 }
 
-// DockerfileWays returns the ways of a first deploy without a flag, of which the Dockerfile is the
-// last. It returns nil if the directory has none, or runs in another way by itself.
+// DockerfileWays returns the ways of a first deploy without a flag, with the Dockerfile among them.
+// It returns nil if the directory has none, or runs in another way by itself.
 func (r *Request) DockerfileWays() []Way {
 	if !r.offers(Dockerfile) {
 		return nil
 	}
 	isStatic := func(w Way) bool { return w.Flag == StaticFlag }
 	ways := slices.DeleteFunc(r.Ways(), func(w Way) bool { return isStatic(w) && NeedsBuild(r.Manifest) })
-	if len(ways) == 1 && slices.Contains([]string{StaticFlag, ComposeFlag, ProcfileFlag}, ways[0].Flag) {
+	own := Way{Sign: "a Dockerfile", Runs: "a container", Flag: DockerfileFlag}
+	switch {
+	case len(ways) != 1:
+	case isStatic(ways[0]):
+		return []Way{own, ways[0]}
+	case ways[0].Flag == ComposeFlag, ways[0].Flag == ProcfileFlag:
 		return nil
 	}
 	ways = slices.DeleteFunc(ways, isStatic) // that would publish the source
 	if len(ways) == 1 && ways[0].Command != nil {
 		ways = nil // a start script is what such an image runs
 	}
-	return append(ways, Way{Sign: "a Dockerfile", Runs: "a container", Flag: DockerfileFlag})
+	return append(ways, own)
 }
 
 // BuildContext returns the manifest without what the .dockerignore hides from a build. In doubt an
