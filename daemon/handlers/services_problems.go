@@ -99,6 +99,9 @@ func (ls *leaderServices) problem(p failover.Problem, s *failover.Service) api.S
 		one.Do = parse.Clean(p.Do)
 	default:
 		one.Text = fmt.Sprintf("Its command has exited %d times in a row, on %s. The last time, on %s: %s.", p.Count, strings.Join(one.Machines, ", "), where, p.Cause)
+		if p.Count == 1 {
+			one.Text = fmt.Sprintf("It cannot start on %s: %s.", where, p.Cause)
+		}
 		one.Do = log
 		if s.Record.Version != 0 && s.Owner.Node == p.Node && s.State != failover.Stopping {
 			one.Do = fmt.Sprintf("It stays on %s and tries again, so you can edit its files there. %s", where, log)

@@ -71,6 +71,9 @@ func (i *Image) SumOf(ctx context.Context, dir string) (string, error) {
 	return fmt.Sprintf("%x", hash.Sum(nil)), nil
 }
 
+// SumOfNothing is the result of SumOf for a directory without such files.
+var SumOfNothing = fmt.Sprintf("%x", sha256.Sum256(nil))
+
 // Export copies a directory of the image into one of the machine, unless the image lacks it.
 func (i *Image) Export(ctx context.Context, dir, into string) error {
 	err := i.open(ctx, func(ctx context.Context, c *Container) error { return c.Export(ctx, dir, into) })

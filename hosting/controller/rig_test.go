@@ -173,6 +173,11 @@ func playService(e registry.Entry, machine *spec.Report) api.ServiceStatus {
 		r.Lacks, r.Preparing = []spec.Problem{{Text: "it is missing"}}, does == "pulls"
 	case does == "exits", does == "blinks" && age%(4*time.Second) < 2*time.Second, does == "dies-later" && age > 50*time.Second:
 		exits(age / (4 * time.Second))
+	case does == "does-not-build" && age < 20*time.Second:
+		r.Preparing = true
+	case does == "does-not-build":
+		s.Problems = []api.ServiceProblem{{Kind: failover.Exits, Count: 1, Text: "It cannot start: " + failover.FirstBuildFailed + "."}}
+		r.Preparing = true // the next try has begun
 	case does == "follows-exits" && age < 20*time.Second:
 		exits(30)
 	case does == "recovers" && early, does == "silent-and-busy":

@@ -191,7 +191,8 @@ func (seen *serviceClocks) newExits(status *api.ServiceStatus, c *crew) *api.Ser
 	case p.Count < seen.oldExits: // the scheduler has begun a new row
 		seen.oldExits = 0
 	}
-	if count := p.Count - seen.oldExits; count >= manyExits || count > 0 && p.Kind == failover.Forked {
+	isFinal := p.Kind == failover.Forked || strings.Contains(p.Text, failover.FirstBuildFailed)
+	if count := p.Count - seen.oldExits; count >= manyExits || count > 0 && isFinal {
 		return &p
 	}
 	return nil

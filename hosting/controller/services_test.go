@@ -30,6 +30,10 @@ func TestASlowHandOverTakesNothingBack(t *testing.T) {
 	})
 }
 
+func TestOneFailedFirstBuildEndsTheTrial(t *testing.T) {
+	play(t, func(c *colony) { c.ends(app("does-not-build"), spec.Failed, "first build has failed") })
+}
+
 func TestACorrectionGetsTheTimeOfAFirstStart(t *testing.T) {
 	play(t, func(c *colony) {
 		c.ends(app("missing"), spec.Failed, "cannot run it")

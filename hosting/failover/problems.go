@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -28,6 +29,10 @@ const (
 
 // StayInForeground is the advice for a command that forks.
 const StayInForeground = "Keep it in the foreground: remove options such as --daemonize, --fork or -d, and the & in a start script"
+
+// FirstBuildFailed begins the cause of an exit that is a problem at once, since each further try
+// would repeat a long build.
+const FirstBuildFailed = "the first build has failed"
 
 const (
 	// killShownFor is how long a kill is a problem.
@@ -202,7 +207,7 @@ func (s *service) expire() {
 
 // problems lists the worse one first.
 func (s *service) problems() (all []Problem) {
-	if s.expire(); s.exits.Kind == Forked || s.exits.Count >= manyExits {
+	if s.expire(); s.exits.Kind == Forked || s.exits.Count >= manyExits || strings.HasPrefix(s.exits.Cause, FirstBuildFailed) {
 		all = append(all, s.exits)
 	}
 	if s.hang.Count > 0 {

@@ -54,6 +54,12 @@ func TestProblemsComeAndGo(t *testing.T) {
 		time.Sleep(11 * time.Minute)
 		want("nobody starts it", "")
 
+		run(time.Second)
+		b.Report(Report{Node: 1}, Owner{}, time.Now())
+		b.Ended(End{Node: 1, Epoch: epoch, Kind: Exits, Cause: FirstBuildFailed + ": no compiler"})
+		want("one failed first build", Exits)
+		time.Sleep(11 * time.Minute)
+
 		end(Killed, time.Second)
 		time.Sleep(59 * time.Minute)
 		want("a kill", Killed)

@@ -16,6 +16,9 @@ func (w *workshop) checkHidden(ctx context.Context) error {
 	if w.record.UseOf(w.release) != nil {
 		return nil
 	}
+	if w.lone != nil {
+		return w.checkLoneVolumes(ctx)
+	}
 	for _, key := range w.record.Moved {
 		name, target, _ := compose.CutAnonymous(key)
 		service := w.config.Services[name]

@@ -14,6 +14,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
+	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
@@ -27,6 +28,9 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 		return err
 	}
 	images, err := l.chooseImages(ctx, config, r)
+	if err != nil && l.lone != nil && r.Started.App == "" {
+		return fmt.Errorf("%s: %w", failover.FirstBuildFailed, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -57,6 +61,12 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 		return err
 	}
 	r, err = l.moveIn(ctx, root, r)
+	if err != nil {
+		return err
+	}
+	if l.lone != nil {
+		err = l.splitVolumes(root, config.Services[compose.LoneService].Implied)
+	}
 	if err != nil {
 		return err
 	}
