@@ -91,14 +91,48 @@ func (h *Health) Look(ctx context.Context) (found Condition, _ error) {
 }
 
 func (h *Health) readCrashes(ctx context.Context, all []Container) error {
-	ctx, cancel := context.WithTimeout(ctx, askDeadline)
-	defer cancel()
-	stamp := func(t time.Time) string { return fmt.Sprintf("%d.%09d", t.Unix(), t.Nanosecond()) }
 	now := time.Now()
 	if now.UnixNano() < h.read.UnixNano() { // the clock was set back
 		h.read = now
 	}
-	query := url.Values{"since": {stamp(h.read)}, "until": {stamp(now)}, "filters": {`{"type":["container"],"event":["die"]}`}}
+	err := eachExit(ctx, h.read, now, func(ended Container, exit crash) {
+		if exit.code != "0" && slices.ContainsFunc(all, func(c Container) bool { return c.ID == ended.ID }) {
+			h.note(ended.ID, exit)
+		}
+	})
+	if err == nil {
+		h.read = now
+	}
+	return err
+}
+
+// LastCrash tells people how the last container has ended since a time, which may have been removed
+// by now. It returns "" if that was no crash, or is not known.
+func (p Project) LastCrash(ctx context.Context, since time.Time) (text string) {
+	if p.engineless() {
+		return ""
+	}
+	err := eachExit(ctx, since, time.Now(), func(ended Container, exit crash) {
+		switch {
+		case !p.has(ended.Labels) || ended.Labels["com.docker.compose.oneoff"] == "True":
+		case exit.code == "0":
+			text = ""
+		default:
+			text = fmt.Sprintf("its container %s exited with code %s", ended.Service(), exit.code)
+		}
+	})
+	if err != nil {
+		return ""
+	}
+	return text
+}
+
+// eachExit visits those of all the engine's containers. It knows only their IDs and labels.
+func eachExit(ctx context.Context, since, until time.Time, visit func(Container, crash)) error {
+	ctx, cancel := context.WithTimeout(ctx, askDeadline)
+	defer cancel()
+	stamp := func(t time.Time) string { return fmt.Sprintf("%d.%09d", t.Unix(), t.Nanosecond()) }
+	query := url.Values{"since": {stamp(since)}, "until": {stamp(until)}, "filters": {`{"type":["container"],"event":["die"]}`}}
 	resp, err := request(ctx, http.MethodGet, "/events?"+query.Encode(), nil)
 	if err != nil {
 		return err
@@ -109,21 +143,17 @@ func (h *Health) readCrashes(ctx context.Context, all []Container) error {
 			TimeNano int64
 			Actor    struct {
 				ID         string
-				Attributes struct{ ExitCode string }
+				Attributes map[string]string
 			}
 		}
 		err := events.Decode(&e)
 		if err == io.EOF {
-			h.read = now
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		ours := slices.ContainsFunc(all, func(c Container) bool { return c.ID == e.Actor.ID })
-		if ours && e.Actor.Attributes.ExitCode != "0" {
-			h.note(e.Actor.ID, crash{time.Unix(0, e.TimeNano), e.Actor.Attributes.ExitCode})
-		}
+		visit(Container{ID: e.Actor.ID, Labels: e.Actor.Attributes}, crash{time.Unix(0, e.TimeNano), e.Actor.Attributes["exitCode"]})
 	}
 }
 

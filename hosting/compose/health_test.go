@@ -77,3 +77,21 @@ func TestEachContainerCounts(t *testing.T) {
 		<-next
 	}
 }
+
+func TestTheCrashOfARemovedContainerIsNamed(t *testing.T) {
+	t.Chdir(t.TempDir()) // a socket's path must be short
+	l, err := net.Listen("unix", "s")
+	must(t, err)
+	t.Cleanup(func() { l.Close() })
+	t.Setenv("DOCKER_HOST", "unix://s")
+	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		for _, exit := range [][2]string{{"/well", "1"}, {"/ill", "3"}, {"/well", "0"}} {
+			fmt.Fprintf(w, `{"Actor": {"Attributes": {%q: %q, "exitCode": %q, "com.docker.compose.service": "web"}}}`, dirLabel, exit[0], exit[1])
+		}
+	}))
+	for dir, want := range map[string]string{"/ill": "its container web exited with code 3", "/well": "", "/other": ""} {
+		if got := (Project{Dir: dir}).LastCrash(t.Context(), time.Now()); got != want {
+			t.Errorf("%s: %q, want %q", dir, got, want)
+		}
+	}
+}

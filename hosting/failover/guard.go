@@ -62,6 +62,7 @@ type Outcome struct {
 	Forked  bool   // unasked, it exited with 0 and left processes behind
 	Error   string // why it did not run properly
 	Stuck   bool   // some descendants outlive SIGKILL
+	Crash   string // how a container has crashed, since Compose exits with 0 then
 }
 
 // KilledCode is what a shell reports of a killed process.

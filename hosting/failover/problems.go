@@ -4,6 +4,7 @@
 package failover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -79,7 +80,8 @@ func (t *tenure) account(ctx context.Context, out Outcome, ran time.Duration, la
 	if out.Forked {
 		e.Kind, e.Cause = Forked, "it exited with code 0 and left processes behind"
 	} else if e.Cause == "" {
-		e.Cause = fmt.Sprintf("it exited with code %d after %s", out.Code, human.Duration(ran))
+		how := cmp.Or(out.Crash, fmt.Sprint("it exited with code ", out.Code))
+		e.Cause = how + " after " + human.Duration(ran)
 		t.say("the command has ended: %s", e.Cause)
 	}
 	if exits, _ := t.tell(ctx, e, last); exits >= manyExits {

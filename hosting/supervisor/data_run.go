@@ -161,6 +161,9 @@ func (r *run) watch() {
 					_ = r.data.noteLayers(last) // the containers are kept in any case
 				}
 			}
+			if !out.Killed && out.Code == 0 && r.data.line() != nil {
+				out.Crash = r.data.project().LastCrash(last, r.started)
+			}
 			stop()
 			r.close()
 			if failure := r.known().Failure; failure != "" && !out.Killed {
