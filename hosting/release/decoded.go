@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"reflect"
 	"sync"
 
@@ -97,14 +98,21 @@ func (s Store) manifestText(sum string) ([]byte, error) {
 		return nil, fmt.Errorf("the list of a release's files is missing; deploy again: %w", err)
 	}
 	defer f.Close()
-	var text bytes.Buffer
-	if info, err := f.Stat(); err == nil { // else the buffer grows by itself
-		text.Grow(int(min(info.Size(), manifest.MaxManifestBytes)) + bytes.MinRead)
-	}
-	if _, err := text.ReadFrom(io.LimitReader(f, manifest.MaxManifestBytes)); err != nil {
+	text, err := readUpTo(f, manifest.MaxManifestBytes)
+	if err != nil {
 		return nil, damagedList(err)
 	}
-	return text.Bytes(), nil
+	return text, nil
+}
+
+// readUpTo allocates once. A buffer that doubles would take four times the size of a manifest.
+func readUpTo(f *os.File, limit int64) ([]byte, error) {
+	var text bytes.Buffer
+	if info, err := f.Stat(); err == nil { // else the buffer grows by itself
+		text.Grow(int(min(info.Size(), limit)) + bytes.MinRead)
+	}
+	_, err := text.ReadFrom(io.LimitReader(f, limit))
+	return text.Bytes(), err
 }
 
 // NoteSums adds the contents that a manifest names to a set. It decodes nothing: a text with that

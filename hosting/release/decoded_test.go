@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -49,5 +50,33 @@ func TestTheSumsOfAManifestAreThoseOfItsFiles(t *testing.T) {
 	r.ok(r.Store.WriteFile(sum, text[:len(text)/2], 0o600))
 	if err := r.Store.NoteSums(sum, got); err == nil || errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("half a manifest gives %v, so its other files would be pruned", err)
+	}
+}
+
+// The record of 200,000 files has 35 MB for each release, and the machine may have only 512 MB.
+func TestTheStateFileIsHeldInMemoryOnlyOnce(t *testing.T) {
+	const size = 8 * stateBuffer
+	r := newRig(t)
+	r.ok(r.Dir.Mkdir(stagingDir, 0o700))
+	allocated := func(work func()) uint64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		work()
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	line, sum := r.list(files{"page": "1"}).Encode()
+	line = append(line, strings.Repeat(" ", size)...)
+	texts := map[string][]byte{sumOf(line): line}
+	if n := allocated(func() { r.ok(r.writeState(sum, texts, paths{Own: []string{"mine"}})) }); n > size/2 {
+		t.Errorf("writing %d bytes allocates %d", size, n)
+	}
+	var known state
+	var err error
+	if n := allocated(func() { known, err = r.readState() }); n > size*5/2 { // -race doubles a buffer
+		t.Errorf("reading %d bytes allocates %d", size, n)
+	}
+	if err != nil || known.isCutOff || len(known.Own) != 1 || !reflect.DeepEqual(known.texts, texts) {
+		t.Errorf("it reads %d releases and the paths %v: %v", len(known.texts), known.paths, err)
 	}
 }

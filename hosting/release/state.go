@@ -29,7 +29,7 @@ const (
 	stagingDir = ".release.new"
 	// maxState bounds what is read of a file that the application could replace.
 	maxState = 4 * manifest.MaxManifestBytes
-	// stateBuffer spares the scanner many small reads, each of which is a request.
+	// stateBuffer joins the lines of a small file into one write, since each write is a request.
 	stateBuffer = 1 << 20
 )
 
@@ -101,25 +101,28 @@ func (t *Tree) readState() (state, error) {
 		return known, err
 	}
 	defer f.Close()
-	lines := bufio.NewScanner(io.LimitReader(f, maxState))
-	lines.Buffer(make([]byte, stateBuffer), maxState+1)
-	for lines.Scan() {
-		known.isCutOff = known.isCutOff || len(lines.Bytes()) == 0
-		if m, err := t.Store.Decoded.decode(lines.Bytes()); err == nil && len(m.Entries) > 0 {
-			sum := sumOf(lines.Bytes())
-			known.releases[sum], known.texts[sum] = m, bytes.Clone(lines.Bytes())
+	text, err := readUpTo(f, maxState)
+	if err != nil {
+		return known, err
+	}
+	for line := range bytes.Lines(text) {
+		line = bytes.TrimRight(line, "\r\n")
+		known.isCutOff = known.isCutOff || len(line) == 0
+		if m, err := t.Store.Decoded.decode(line); err == nil && len(m.Entries) > 0 {
+			sum := sumOf(line)
+			known.releases[sum], known.texts[sum] = m, line
 			continue
 		}
-		_ = json.Unmarshal(lines.Bytes(), &known.paths) // the first line is no JSON
+		_ = json.Unmarshal(line, &known.paths) // the first line is no JSON
 	}
 	alone := known.isCutOff && len(known.releases) == 1 // 0.7.0 does not note that
 	known.First = known.First || alone || len(known.releases) == 0
-	return known, lines.Err()
+	return known, nil
 }
 
 func (t *Tree) writeState(installed string, texts map[string][]byte, own paths) error {
 	last, _ := json.Marshal(own) // strings cannot fail
-	lines := append(slices.AppendSeq([][]byte{[]byte(installed)}, maps.Values(texts)), last, nil)
+	lines := append(slices.AppendSeq([][]byte{[]byte(installed)}, maps.Values(texts)), last)
 	staging, err := holdDir(t.Dir, stagingDir)
 	if err != nil {
 		return err
@@ -128,8 +131,12 @@ func (t *Tree) writeState(installed string, texts map[string][]byte, own paths) 
 	return Durably(t.Dir, func() error {
 		const next = "state"
 		err := t.create(staging, next, 0o644, func(f *os.File) error {
-			_, err := f.Write(bytes.Join(lines, []byte("\n")))
-			return errors.Join(err, f.Sync())
+			w := bufio.NewWriterSize(f, stateBuffer)
+			for _, line := range lines {
+				_, _ = w.Write(line) // Flush returns the first error
+				_ = w.WriteByte('\n')
+			}
+			return errors.Join(w.Flush(), f.Sync())
 		})
 		if err != nil {
 			return err
