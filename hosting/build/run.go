@@ -26,6 +26,7 @@ import (
 	"github.com/honeyant/honeyant/internal/host/diskspace"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/human"
+	"github.com/honeyant/honeyant/internal/lazyregexp"
 	"github.com/honeyant/honeyant/internal/wait"
 )
 
@@ -167,6 +168,10 @@ func awaitEnd(ended <-chan error) error {
 	}
 }
 
+// colorCode matches what some tools print even into a pipe, as Laravel's scripts for Composer do.
+// The command would show it escaped, like any other control character.
+var colorCode = lazyregexp.New(`\x1b\[[0-9;]*m`)
+
 // sayLines shows only the last state of a line that a progress bar has overwritten.
 func sayLines(output io.Reader, say func(string)) {
 	lines := bufio.NewReaderSize(output, maxLine)
@@ -175,7 +180,7 @@ func sayLines(output io.Reader, say func(string)) {
 		if err != nil {
 			return
 		}
-		text := strings.TrimRight(string(line), "\r")
+		text := strings.TrimRight(colorCode.ReplaceAllString(string(line), ""), "\r")
 		text = text[strings.LastIndexByte(text, '\r')+1:]
 		say("  " + strings.ReplaceAll(text, "\t", "    "))
 	}
