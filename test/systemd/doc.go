@@ -60,8 +60,7 @@
 // `make suite NAME=deploys` puts programs live on three machines with systemd, Docker, BIND and
 // Pebble. The commands are typed on a fourth, which reaches them only by ssh: `up`, `site dns`, and
 // one `deploy` for each program. `test/systemd/programs.sh` fetches the programs once into
-// `bin/deploys`, and installs nothing. `TestDeploysOfDjango` types the recipe for Django on a
-// machine of its own.
+// `bin/deploys`, and installs nothing.
 //
 // APPS chooses the programs:
 //

@@ -104,7 +104,7 @@ var ownTests = map[string]string{
 	"docker":         "TestDocker",
 	"failures":       "TestGuideToReplacingAMachine",
 	"far-copies":     "TestGuideToAFarBucket",
-	"frameworks":     "TestDeploysOfDjango",
+	"frameworks":     "TestFrameworks",
 	"inotify":        "TestInotify",
 	"kubernetes":     "TestDaemonSet",
 	"layouts":        "TestRecipesForLayouts",

@@ -20,7 +20,7 @@ import (
 
 var (
 	survivalRounds   = flag.String("rounds", "", "TestSurvival, TestDeploys and TestGreed run only the rounds that match")
-	survivalApps     = flag.String("apps", "", "TestSurvival and TestDeploys run only the applications that match; the first always has two plain commands")
+	survivalApps     = flag.String("apps", "", "TestSurvival, TestDeploys and TestFrameworks run only the applications that match; the first always has two plain commands")
 	survivalPrograms = flag.String("programs", "../../bin", "the directory with the two programs for TestSurvival")
 )
 
