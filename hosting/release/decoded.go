@@ -11,10 +11,15 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"runtime/debug"
+	"slices"
 	"sync"
 
 	"github.com/honeyant/honeyant/api/manifest"
 )
+
+// worthFreeing is the number of entries from which a manifest is worth a garbage collection.
+const worthFreeing = 10_000
 
 // Decoded remembers the last two manifests by their texts. A nil one remembers nothing. It is safe
 // for concurrent use.
@@ -50,6 +55,21 @@ func (d *Decoded) decode(text []byte) (*manifest.Manifest, error) {
 		d.last[0], d.last[1] = decodedText{sum, m}, d.last[0]
 	}
 	return clone(*d.last[0].m), nil
+}
+
+// Forget gives the memory back to the machine at once. With 200,000 files that is up to 250 MB,
+// which an Install in another process may need.
+func (d *Decoded) Forget() {
+	if d == nil {
+		return
+	}
+	d.mu.Lock()
+	isLarge := slices.ContainsFunc(d.last[:], func(t decodedText) bool { return t.m != nil && len(t.m.Entries) >= worthFreeing })
+	clear(d.last[:])
+	d.mu.Unlock()
+	if isLarge {
+		debug.FreeOSMemory()
+	}
 }
 
 // clone copies each of a manifest's lists.

@@ -30,6 +30,22 @@ func TestARememberedManifestIsTheCallersOwn(t *testing.T) {
 	}
 }
 
+func TestAForgottenManifestIsDecodedAgain(t *testing.T) {
+	r := newRig(t)
+	r.Store.Decoded.Forget() // it is nil
+	r.Store.Decoded = &Decoded{}
+	want := r.list(files{"page": "1"})
+	sum := r.keep(want)
+	for range 2 {
+		if got, err := r.Store.Manifest(sum); err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %v, want %v: %v", got, want, err)
+		}
+		if r.Store.Decoded.Forget(); r.Store.Decoded.last != [2]decodedText{} {
+			t.Error("it still holds a manifest")
+		}
+	}
+}
+
 func TestTheSumsOfAManifestAreThoseOfItsFiles(t *testing.T) {
 	r := newRig(t)
 	odd := `,"sum":"` + strings.Repeat("0", 64) + `"`
