@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -45,7 +46,7 @@ func appCopy(o *options) *cobra.Command {
 				return command.Usage(err)
 			}
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // it clears up also without its ssh
-			return f.run(cmd.Context(), o)
+			return explainInterruptedCopy(cmd, f.run(cmd.Context(), o))
 		},
 	}
 	c.Flags().StringSliceVar(&f.Sites, "site", nil, "a host name of the copy; may be repeated")
@@ -161,5 +162,19 @@ func tellOfCopy(c *deploy.Copy) {
 	if len(resting) > 0 {
 		c.Say(fmt.Sprintf("Its jobs and workers are off: %s. To start them: %s", spec.Listed(resting), spec.StartJobsCommand(c.App.Name)))
 	}
-	c.Say("To update it: honeyant deploy DIR --name " + c.App.Name)
+	for _, line := range updateHints(c.App) {
+		c.Say(line)
+	}
+}
+
+// updateHints has both ways, since the colony does not know the settings file.
+func updateHints(app spec.App) []string {
+	target, isUsual := strings.CutPrefix(app.Name, app.CopyOf+"-")
+	if !isUsual {
+		target = "TARGET"
+	}
+	return []string{
+		"To update it: honeyant deploy DIR --name " + app.Name,
+		"Or, if " + source.SettingsFile + " has a target for it: honeyant deploy DIR --target " + target,
+	}
 }

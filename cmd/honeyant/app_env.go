@@ -35,7 +35,7 @@ type envFlags struct {
 func appEnv(o *options) *cobra.Command {
 	var e envFlags
 	c := &cobra.Command{
-		Use: "env NAME", Short: "List or change an application's environment variables", Args: cobra.ExactArgs(1),
+		Use: "env NAME", Short: "List or change an application's environment variables", Args: envArguments,
 		Long: "Without a flag, lists the names of the environment variables. The colony keeps the values encrypted, so they can hold secrets. " +
 			"Each change makes a new release and restarts the application. If the new release fails, the colony rolls the change back.",
 		Example: "  honeyant app env shop\n  honeyant app env shop --file production.env\n  honeyant app env shop --set STRIPE_KEY\n" +
@@ -69,6 +69,19 @@ func appEnv(o *options) *cobra.Command {
 	c.Flags().StringSliceVar(&e.unset, "unset", nil, "remove the variable of this name; may be repeated")
 	c.Flags().StringVar(&e.show, "show", "", "print the value of the variable of this name")
 	return c
+}
+
+// envArguments answers NAME=VALUE without the value, which may be secret.
+func envArguments(cmd *cobra.Command, args []string) error {
+	for _, arg := range args {
+		if name, _, assigned := strings.Cut(arg, "="); assigned {
+			if !dotenv.IsName(name) || strings.HasSuffix(arg, "=") { // it may be a value in base64
+				name = "VARIABLE"
+			}
+			return fmt.Errorf("a value would show in ps and in your history; write --set %s, and enter the value when asked. For several, use --file", name)
+		}
+	}
+	return cobra.ExactArgs(1)(cmd, args)
 }
 
 // keepForNextDeploy is for an application whose first deploy has failed.

@@ -21,12 +21,8 @@ import (
 	"github.com/honeyant/honeyant/provision/fleet"
 )
 
-var (
-	// onceOnly are the flags that answer for one deploy, or for one person's machine.
-	onceOnly = []string{"changed", "commit", "dir", "dry-run", "help", installFlag, "json", "root-jobs", "target"}
-	// secretKeys are where people would put variables.
-	secretKeys = []string{"env", "env-file", "environment", "secrets"}
-)
+// onceOnly are the flags that answer for one deploy, or for one person's machine.
+var onceOnly = []string{"changed", "commit", "dir", "dry-run", "help", installFlag, "json", "root-jobs", "target"}
 
 // readSettings sets the flags that the file in dir has, unless the command line has them.
 func (d *deployFlags) readSettings(cmd *cobra.Command, dir string) error {
@@ -37,6 +33,8 @@ func (d *deployFlags) readSettings(cmd *cobra.Command, dir string) error {
 		return err
 	case flags.Changed("target") && d.target == "":
 		return errors.New("--target is empty; name a target, or leave the flag out")
+	case d.commit != nil && d.target != "" && isUncommitted(d.target, file, flags.Arg(0)):
+		return fmt.Errorf("the target %s is in your %s, but not in commit %.7s. Commit that file, and deploy the new commit", d.target, source.SettingsFile, d.commit.ID)
 	case file == nil && d.target != "":
 		return fmt.Errorf("--target needs a %s in what is deployed; see: honeyant help repository#targets", source.SettingsFile)
 	case file == nil:
@@ -71,6 +69,16 @@ func (d *deployFlags) readSettings(cmd *cobra.Command, dir string) error {
 	}
 	tellOfSettings(d.Settings)
 	return nil
+}
+
+// isUncommitted reports whether only the working directory has a target.
+func isUncommitted(target string, committed source.Settings, dir string) bool {
+	if _, found := committed[target]; found {
+		return false
+	}
+	working, _ := source.ReadSettings(dir) // its faults do not count for a commit
+	_, found := working[target]
+	return found
 }
 
 func (d *deployFlags) set(flags *pflag.FlagSet, s source.Setting) error {
@@ -119,8 +127,6 @@ func checkSettings(flags *pflag.FlagSet, file source.Settings) error {
 func checkSetting(flags *pflag.FlagSet, s source.Setting) error {
 	f := flags.Lookup(s.Key)
 	switch {
-	case slices.Contains(secretKeys, s.Key):
-		return s.Errorf("the file holds no variables, since they may be secret; give --env-file once, or use honeyant app env")
 	case slices.Contains(onceOnly, s.Key):
 		return s.Errorf("%s is for one deploy; give --%[1]s on the command line", s.Key)
 	case s.Key == source.CommandKey && len(s.Values) == 0:
@@ -144,7 +150,7 @@ func isRepeatable(f *pflag.Flag) bool {
 func nearestKey(flags *pflag.FlagSet, key string) string {
 	keys := []string{source.CommandKey, source.TargetsKey}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && !slices.Contains(onceOnly, f.Name) && !slices.Contains(secretKeys, f.Name) {
+		if !f.Hidden && !slices.Contains(onceOnly, f.Name) && !slices.Contains(source.SecretKeys, f.Name) {
 			keys = append(keys, f.Name)
 		}
 	})

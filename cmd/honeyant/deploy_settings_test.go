@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"reflect"
 	"slices"
 	"strings"
@@ -135,6 +136,8 @@ func TestAFaultySettingsFileIsRefusedWithItsLine(t *testing.T) {
 		{"worker:\n\tmail: a", "", "Indent with spaces"},
 		{"name: a\n---\nlogin: anna", "", "second document"},
 		{"env-file: ../secret", "", "holds no variables"},
+		{"name: a\nenv:\n  A: b", "", "line 2: the file holds no variables"},
+		{staging + "environment: [{A: b}]", "", "line 3: the file holds no variables"},
 		{"changed: replace", "", "for one deploy"},
 		{"data: ../secret", "", "inside"},
 		{"colony: root@stranger", "", "does not know"},
@@ -143,12 +146,38 @@ func TestAFaultySettingsFileIsRefusedWithItsLine(t *testing.T) {
 		{shopSettings, "--target=", "is empty"},
 		{shopSettings, "--target staging --name shop", "cannot deploy shop"},
 		{shopSettings, "--name shop-staging", "cannot deploy shop-staging"},
+		{shopSettings, "--name shop-staging", "Replace --name shop-staging with --target staging"},
+		{shopSettings, "--name shop-staging --site staging.test", "Replace --name shop-staging with --target staging"},
 		{shopSettings, "--target staging --site SHOP.test", "cannot have shop.test"},
 		{staging + "site: b.test", "--target staging", "no name for the target"},
 		{staging + "name: b", "", "no name at its top level"},
 	} {
 		if _, _, err := withSettings(t, c[0], strings.Fields(c[1])...); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("%q with %q: want %q: %v", c[0], c[1], c[2], err)
+		}
+	}
+}
+
+func TestAnUncommittedTargetAsksForACommit(t *testing.T) {
+	for _, committed := range []string{"index.html", source.SettingsFile} {
+		dir := t.TempDir()
+		const script = `cd "$1" && echo 'name: shop' >"$2" && git init -q && git add . &&
+			git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -qm one && echo "$3" >.honeyant.yaml`
+		if out, err := exec.Command("sh", "-c", script, "sh", dir, committed, shopSettings).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		for target, want := range map[string]bool{"staging": true, "other": false} {
+			var d deployFlags
+			c := d.command(&options{})
+			c.SetContext(t.Context())
+			if err := c.ParseFlags([]string{dir, "--commit=HEAD", "--target", target}); err != nil {
+				t.Fatal(err)
+			}
+			_, err := d.prepare(c, []string{dir})
+			d.commit.Close()
+			if err == nil || strings.Contains(err.Error(), "Commit that file") != want {
+				t.Errorf("--target %s with only %s committed: %v", target, committed, err)
+			}
 		}
 	}
 }
@@ -206,7 +235,7 @@ func TestEachRememberedFlagIsPrintedAndReadAgain(t *testing.T) {
 		}
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if !all.Has(f.Name) && !slices.Contains(slices.Concat(onceOnly, secretKeys, []string{"trial", "redirect"}), f.Name) {
+		if !all.Has(f.Name) && !slices.Contains(slices.Concat(onceOnly, source.SecretKeys, []string{"trial", "redirect"}), f.Name) {
 			t.Errorf("app settings never prints %s", f.Name)
 		}
 	})

@@ -90,9 +90,18 @@ func runOnColony(cmd *cobra.Command, args []string) error {
 		insteadOfNoDaemon(cmd, errNoColony)
 		return nil
 	case err != nil:
-		return err
+		return explainInterruptedCopy(cmd, err)
 	}
 	return command.Silent(code)
+}
+
+// explainInterruptedCopy serves both ends of ssh. The far end may go on without the near one.
+func explainInterruptedCopy(cmd *cobra.Command, err error) error {
+	if err == nil || pathOf(cmd) != "app copy" || cmd.Context().Err() == nil {
+		return err
+	}
+	return errors.New("interrupted. The original is unchanged. The copy may be missing, unfinished or still under way; see: honeyant app ls\n" +
+		"Unless it works, run this command again, which first removes an unfinished copy")
 }
 
 // runHere prepares a command that does not go to a colony, whichever is named.

@@ -71,7 +71,7 @@ func (c *Colony) BeginCopy(ctx context.Context, order CopyOrder, databases CopyD
 	if _, err := spec.LoadApp(ctx, c.registry(), order.From); err != nil {
 		return nil, err
 	}
-	if err := c.freeName(ctx, order.Name, databases); err != nil {
+	if err := c.freeName(ctx, order, databases); err != nil {
 		return nil, err
 	}
 	original, err := c.Open(ctx, order.From)
@@ -88,12 +88,18 @@ func (c *Colony) BeginCopy(ctx context.Context, order CopyOrder, databases CopyD
 	return cp, nil
 }
 
-func nameIsTaken(name string) error {
-	return refusal("the colony has an application %s already, so nothing was changed. Choose another name, or first remove that one: honeyant app rm %[1]s --purge", name)
+// nameIsTaken advises a purge only for a copy of the same original. Any other may be production.
+func nameIsTaken(app spec.App, original string) error {
+	const taken = "the colony has an application %s already, so nothing was changed. "
+	if app.CopyOf == original {
+		return refusal(taken+"Choose another name, or first delete that copy with its data: honeyant app rm %[1]s --purge", app.Name)
+	}
+	return refusal(taken+"For a copy, choose another name. To update %[1]s and keep its data, deploy to it: honeyant deploy DIR --name %[1]s", app.Name)
 }
 
 // freeName purges what an earlier try has left, and refuses any other application.
-func (c *Colony) freeName(ctx context.Context, name string, databases Dropper) error {
+func (c *Colony) freeName(ctx context.Context, order CopyOrder, databases Dropper) error {
+	name := order.Name
 	app, err := spec.LoadApp(ctx, c.registry(), name)
 	switch {
 	case errors.Is(err, honeyant.NotExist):
@@ -101,7 +107,7 @@ func (c *Colony) freeName(ctx context.Context, name string, databases Dropper) e
 	case err != nil:
 		return err
 	case !isUnfinishedCopy(app):
-		return nameIsTaken(name)
+		return nameIsTaken(app, order.From)
 	}
 	if purged, err := c.AwaitRemoval(ctx, name, true, databases); purged || err != nil {
 		return err
@@ -112,7 +118,7 @@ func (c *Colony) freeName(ctx context.Context, name string, databases Dropper) e
 	}
 	defer a.Close()
 	if !isUnfinishedCopy(a.App) { // its command was still at work
-		return nameIsTaken(name)
+		return nameIsTaken(a.App, order.From)
 	}
 	return purgeCopy(ctx, a, databases)
 }
@@ -155,7 +161,7 @@ func (c *Copy) takeName(ctx context.Context) (err error) {
 		return err
 	}
 	if c.App.Source != "" { // a deploy was quicker
-		return nameIsTaken(c.order.Name)
+		return nameIsTaken(c.App, c.order.From)
 	}
 	o := c.original.App
 	c.App, err = spec.UpdateApp(ctx, c.registry(), c.order.Name, func(app *spec.App) {
@@ -185,6 +191,7 @@ func (c *Copy) Fill(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	c.tellOfSharedLines()
 	c.Notices = append(c.Notices, c.scrubber.report(c.order)...)
 	return checkEnv(c.Next)
 }

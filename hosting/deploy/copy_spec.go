@@ -157,6 +157,31 @@ func (c *Copy) tellOfVariables() {
 	}
 }
 
+// tellOfSharedLines names the lines that lead to the original. It does not refuse them, since a
+// copy may read from there on purpose, and it prints none, since they may have secrets.
+func (c *Copy) tellOfSharedLines() {
+	places := []string{regexp.QuoteMeta(spec.AppDir(c.order.From))}
+	for _, site := range c.OriginalSites() {
+		places = append(places, "//"+regexp.QuoteMeta(site))
+	}
+	if port := c.original.Current.Spec.Port; port != 0 && port != c.Next.Spec.Port {
+		places = append(places, `(localhost|127\.0\.0\.1):`+strconv.Itoa(port))
+	}
+	original := regexp.MustCompile(`(` + strings.Join(places, "|") + `)($|[^\w.-])`)
+	s := c.Next.Spec
+	lines := map[string][]string{"command": s.Command, "--build": {s.Build}, "--migrate": {s.Migration.Line}, "--caddy": s.Options.Caddy}
+	for name, line := range s.Workers {
+		lines["worker "+name] = []string{line}
+	}
+	for _, j := range c.Jobs {
+		lines["job "+j.Name] = j.Command
+	}
+	maps.DeleteFunc(lines, func(_ string, words []string) bool { return !slices.ContainsFunc(words, original.MatchString) })
+	if len(lines) > 0 {
+		c.notice("The directory or an address of %s is still in the copy's %s. Change that, or the copy may act on %[1]s.", c.order.From, spec.Listed(slices.Sorted(maps.Keys(lines))))
+	}
+}
+
 // translate follows the making of the database, whose name and password it needs.
 func (c *Copy) translate(context.Context) error {
 	c.scrubber = newScrubber(c.original.Dir(), c.Dir(), c.order.WithSecrets)

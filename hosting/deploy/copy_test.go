@@ -239,6 +239,11 @@ func takesNames(t *testing.T) {
 		t.Errorf("%s, leaving %v", events, r.snapshots)
 	}
 	r.refusesCopy(CopyOrder{}, "has an application staging already")
+	r.refusesCopy(CopyOrder{}, "honeyant app rm staging --purge")
+	_, err := r.BeginCopy(t.Context(), CopyOrder{From: "staging", Name: "shop"}, r)
+	if err == nil || strings.Contains(err.Error(), "purge") || !strings.Contains(err.Error(), "honeyant deploy DIR --name shop") {
+		t.Errorf("a copy onto the original: %v", err)
+	}
 	r.runs(1, "index.php=1 uploads/2027/a.txt=kept")
 }
 
@@ -334,6 +339,15 @@ func TestACopyHasItsOwnPortInItsCommand(t *testing.T) {
 	if got := strings.Join(r.copies(CopyOrder{Port: 8081}).Spec.Command, " "); got != "node --listen=:8081 v18080" {
 		t.Errorf("the copy runs %s", got)
 	}
+}
+
+func TestACopyNamesTheLinesThatLeadToTheOriginal(t *testing.T) {
+	r := newCopyRig(t)
+	r.deploy("app.js=1", source.Request{Sites: []string{"shop.test"}, Port: 8080, Command: []string{"node", r.Mount + "/apps/shop/app.js"},
+		Workers: map[string]string{"local": "curl localhost:8080", "other": "node /apps/shop-tools/a https://shop.test.example localhost:80801"}})
+	r.ok(spec.AddJob(r.Context(), r.registry(), spec.Job{JobID: spec.JobID{App: "shop", Name: "bill"}, Schedule: "@daily", Command: []string{"curl", "https://shop.test/bill"}}))
+	r.copies(CopyOrder{Port: 8081})
+	r.says("is still in the copy's command, job bill and worker local.")
 }
 
 func TestACopyOfADockerfileKeepsThePortInItsContainer(t *testing.T) {

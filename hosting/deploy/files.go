@@ -85,9 +85,17 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 		forceRelease(next, "all files again") // the machines install only for a new definition
 	}
 	if commit := r.Checkout.Git.Commit; !next.Unchanged && commit != "" {
-		next.Note += fmt.Sprintf(", on commit %.60s", commit)
+		next.Note += commitNote(commit, r.Commit != "")
 	}
 	return a.rememberPaths(ctx)
+}
+
+// commitNote does not pass a working directory off as its last commit, since it may have edits.
+func commitNote(commit string, isExact bool) string {
+	if isExact {
+		return fmt.Sprintf(", on commit %.60s", commit)
+	}
+	return fmt.Sprintf(", from a working directory based on %.60s", commit)
 }
 
 // lacksRelease reports whether a person has emptied the directory, or has restored an earlier one.

@@ -129,6 +129,14 @@ func TestATargetNeverReplacesAnotherApplication(t *testing.T) {
 	r.refuses("index.html=2", staging, "gives to the target production")
 }
 
+func TestAWorkingDirectoryIsNotNotedAsItsCommit(t *testing.T) {
+	for isExact, want := range map[bool]string{true: ", on commit ad7024a by a", false: ", from a working directory based on ad7024a by a"} {
+		if got := commitNote("ad7024a by a", isExact); got != want {
+			t.Errorf("the note is %q, want %q", got, want)
+		}
+	}
+}
+
 func TestAReleaseNamesItsCommitAndHasNoEarlierBuild(t *testing.T) {
 	r := newRig(t)
 	const project = "index.php=1 .gitignore=config.php;vendor "

@@ -30,8 +30,8 @@ func (r *Request) Pack(ctx context.Context, dir string) (left []string, err erro
 		return nil, fmt.Errorf("in %s: %w", r.Source, err)
 	}
 	r.EnvFile = r.entryOf(r.EnvFile)
-	if len(r.Command) > 0 {
-		return left, r.checkScript()
+	if err := r.checkScript(r.firstProgram()); err != nil || len(r.Command) > 0 {
+		return left, err
 	}
 	if r.PHP || r.UseProcfile || FindCompose(r.Source) == "" {
 		return left, nil
@@ -95,29 +95,38 @@ func (r *Request) entryOf(file string) string {
 // HasBuild reports whether the request names a build.
 func (r *Request) HasBuild() bool { return r.Build != nil && *r.Build != "" }
 
+// firstProgram returns that of the build, which may replace the command's. It may be "".
+func (r *Request) firstProgram() string {
+	words := r.Command
+	if r.HasBuild() {
+		words = strings.Fields(*r.Build)
+	}
+	if len(words) == 0 {
+		return ""
+	}
+	return words[0]
+}
+
 // checkScript spares a start that would fail with "No such file or directory".
-func (r *Request) checkScript() error {
-	if r.HasBuild() { // it may replace the file
+func (r *Request) checkScript(name string) error {
+	if !strings.Contains(name, "/") || !filepath.IsLocal(name) || LeadsOutside(r.Source, name) {
 		return nil
 	}
-	if !strings.Contains(r.Command[0], "/") || !filepath.IsLocal(r.Command[0]) || LeadsOutside(r.Source, r.Command[0]) {
-		return nil
-	}
-	f, err := os.Open(filepath.Join(r.Source, r.Command[0]))
+	f, err := os.Open(filepath.Join(r.Source, name))
 	if err != nil { // the receiver judges the name
 		return nil
 	}
 	defer f.Close()
 	line, _ := bufio.NewReader(f).ReadSlice('\n') // a program need not have one
-	if err := CheckProgramHead(r.Command[0], line); err != nil {
+	if err := CheckProgramHead(name, line); err != nil {
 		return err
 	}
 	if bytes.HasPrefix(line, []byte("#!")) && bytes.HasSuffix(line, []byte("\r\n")) {
-		return fmt.Errorf("%s has the line ends of Windows, so Linux cannot start it; save it with LF", r.Command[0])
+		return fmt.Errorf("%s has the line ends of Windows, so Linux cannot start it; save it with LF", name)
 	}
 	if bytes.HasPrefix(line, []byte("#!"+r.Source+"/")) && r.Warn != nil {
 		r.Warn(fmt.Sprintf("The first line of %s names an interpreter in %s, which the colony's machines may lack. "+
-			"In a virtualenv, start the module instead, such as: -- .venv/bin/python -m %s", r.Command[0], r.Source, filepath.Base(r.Command[0])))
+			"In a virtualenv, start the module instead, such as: -- .venv/bin/python -m %s", name, r.Source, filepath.Base(name)))
 	}
 	return nil
 }

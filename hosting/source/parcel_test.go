@@ -107,6 +107,12 @@ func TestAScriptFromWindowsIsRefused(t *testing.T) {
 	if _, err := r.Pack(t.Context(), r.Source); err == nil || !strings.Contains(err.Error(), "line ends") {
 		t.Error(err)
 	}
+	for line, isRefused := range map[string]bool{"./run": true, "./run --all && make": true, "make run": false, " ": false} {
+		r.Build = &line
+		if _, err := r.Pack(t.Context(), r.Source); (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "line ends") {
+			t.Errorf("--build %q: %v", line, err)
+		}
+	}
 }
 
 // Without the checkout, the receiver would take what git ignores for deleted.

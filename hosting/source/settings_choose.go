@@ -128,7 +128,11 @@ func (all Settings) Choose(target string, typed Section, addsUp func(key string)
 			continue
 		}
 		other := all.section(name, addsUp)
-		if err := checkApart(own, other, TargetText(target), TargetText(name)); err != nil {
+		err := checkApart(own, other, TargetText(target), TargetText(name))
+		if app := typed.Value("name"); err != nil && target == "" && app != "" && app == other.Value("name") && app != section.Value("name") {
+			err = fmt.Errorf("the top level cannot deploy %s, which %s gives to the target %s. Replace --name %[1]s with --target %[3]s", app, SettingsFile, name)
+		}
+		if err != nil {
 			return nil, err
 		}
 		if app := other.Value("name"); app != "" && app != own.Value("name") {

@@ -33,6 +33,9 @@ const (
 // separators join the name and the value of an item, which YAML may have as a pair.
 var separators = map[string]string{"worker": "=", "header": ": "}
 
+// SecretKeys are where people would put variables.
+var SecretKeys = []string{"env", "env-file", "environment", "secrets"}
+
 // Setting is a flag with its values.
 type Setting struct {
 	Key    string   `json:"key"`
@@ -91,7 +94,7 @@ func ReadSettings(dir string) (Settings, error) {
 	return ParseSettings(data)
 }
 
-// ParseSettings checks the form of a SettingsFile, but not its keys.
+// ParseSettings checks the form of a SettingsFile, and that it has none of the SecretKeys.
 func ParseSettings(data []byte) (Settings, error) {
 	text, err := saved.Text(data)
 	if err != nil {
@@ -121,6 +124,9 @@ func (all Settings) read(target string, section *yaml.Node) error {
 	return eachPair(section, func(s Setting, value *yaml.Node) (err error) {
 		if s.Key == TargetsKey && target == "" {
 			return eachPair(value, all.readTarget)
+		}
+		if slices.Contains(SecretKeys, s.Key) { // whatever form its value has
+			return s.Errorf("the file holds no variables, since they may be secret; give --env-file once, or use honeyant app env")
 		}
 		s.Values, err = valuesOf(s, value)
 		if err == nil && s.Key == CommandKey && value.Kind == yaml.ScalarNode {
