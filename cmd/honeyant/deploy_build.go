@@ -5,11 +5,15 @@
 package main
 
 import (
+	"errors"
+	"time"
+
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/cmd/internal/command"
 	"github.com/honeyant/honeyant/hosting/build"
+	"github.com/honeyant/honeyant/hosting/controller"
 )
 
 func newInBuild() *cobra.Command {
@@ -26,10 +30,27 @@ func newInBuild() *cobra.Command {
 	}
 }
 
-// hasLostReader reports whether nobody reads standard error any more. Over ssh, that is the only
-// sign of a Ctrl-C.
-func hasLostReader() bool {
-	fds := []unix.PollFd{{Fd: int32(unix.Stderr)}}
+// hasLostReader reports whether nobody reads the output or the errors any more. Over ssh, that is
+// the sign of a Ctrl-C. While a shared connection lasts, sshd closes only the output.
+func hasLostReader() bool { return lacksReader(unix.Stdout) || lacksReader(unix.Stderr) }
+
+func lacksReader(fd int) bool {
+	fds := []unix.PollFd{{Fd: int32(fd)}}
 	n, err := unix.Poll(fds, 0)
 	return err == nil && n > 0 && fds[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0
+}
+
+// stopWaiting wraps a controller.Client.Waiting. A slow trial can last half an hour, and a command
+// that nobody watches must not keep the next one from mending the application for so long.
+func stopWaiting(waiting func() error, isAbandoned func() bool) func() error {
+	var since time.Time
+	return func() error {
+		if since.IsZero() {
+			since = time.Now()
+		}
+		if time.Since(since) > controller.ServiceTrial && isAbandoned() {
+			return errors.New("interrupted")
+		}
+		return waiting()
+	}
 }

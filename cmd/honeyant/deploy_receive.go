@@ -1,7 +1,7 @@
 //go:build linux && !desk
 
-// This file receives a deploy on a member. Once the files have arrived, the deploy continues even
-// if the sender goes away.
+// This file receives a deploy on a member. If the sender goes away, that ends a build. Otherwise
+// the deploy continues, once the files have arrived.
 
 package main
 
@@ -87,6 +87,8 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 	if err := a.Receive(ctx, next, r, in.Ask); err != nil {
 		return err
 	}
+	senderHasGone := in.WatchSender()
+	a.Builder.IsAbandoned = func() bool { return senderHasGone() || hasLostReader() }
 	if r.Database == "" && a.App.Database != nil {
 		r.Database = a.App.Database.Recipe
 	}
@@ -102,6 +104,10 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 		how = onTrial(*r.Trial)
 	}
 	err = tryRelease(ctx, o, a, func() (deploy.Outcome, error) {
+		// A migration and the names of visitors have steps that follow the wait.
+		if next.Spec.Migration.Line == "" && len(r.Options.Visitors()) == 0 {
+			a.Changes.Waiting = stopWaiting(a.Changes.Waiting, a.Builder.IsAbandoned)
+		}
 		defer showMigration(ctx, o, a, next)()
 		return withImageBuild(ctx, o, a, next, func() (deploy.Outcome, error) {
 			return deploy.Deploy(ctx, a, next, how, databaseLink{o, a.Mount})

@@ -72,8 +72,10 @@ func (ls *leaderServices) problem(p failover.Problem, s *failover.Service) api.S
 	one := api.ServiceProblem{Kind: p.Kind, Count: p.Count, At: p.At, Epoch: p.Epoch, Machines: ls.names(p.Nodes)}
 	where, path := ls.name(p.Node), parse.UnescapePath(s.Path)
 	log := fmt.Sprintf("Read the log of its unit on %s: journalctl -u %s", where, ls.unit(path))
+	listens := "A recovery may take that long. Otherwise check that it listens at that address. "
 	if app, below := strings.CutPrefix(path, spec.AppDir("")); below && ls.isStored(spec.AppKey(app)) {
 		log = "Read the application's log: honeyant app logs " + app
+		listens = "It may still be starting. If it listens on another port, deploy it with --port. "
 	}
 	switch p.Kind {
 	case failover.Killed:
@@ -81,7 +83,7 @@ func (ls *leaderServices) problem(p failover.Problem, s *failover.Service) api.S
 		one.Do = "What it had not saved is lost. " + log
 	case failover.Hangs:
 		one.Text = fmt.Sprintf("Its command hangs on %s: %s.", where, p.Cause)
-		one.Do = "A recovery may take that long. Otherwise check that it listens at that address. " + log
+		one.Do = listens + log
 		if s.Movable && s.State == failover.Starting {
 			one.Do += ". To try another machine: honeyant service handover " + shell.Word(path)
 		}

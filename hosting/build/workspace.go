@@ -46,6 +46,14 @@ type Machine struct {
 	IsAbandoned func() bool
 }
 
+// CheckWanted fails if the person has gone, so that what was built for them does not go live.
+func (m Machine) CheckWanted() error {
+	if m.IsAbandoned != nil && m.IsAbandoned() {
+		return errCutOff
+	}
+	return nil
+}
+
 func (m Machine) dir() string    { return filepath.Join(m.NodeDir, "builds") }
 func (m Machine) work() string   { return filepath.Join(m.dir(), "work") }
 func (m Machine) caches() string { return filepath.Join(m.dir(), "cache") }

@@ -214,6 +214,8 @@ func silence(h health, def *spec.Service, status *api.ServiceStatus) checkResult
 		return because(h, "It runs on no machine.", "Read its log on each: "+spec.LogCommand(def.Release.App, def.Unit()))
 	case def.Port == 0:
 		return because(h, "It does not keep running on "+status.Name+".", log)
+	case def.Release.App != "":
+		log = "If it listens on another port, deploy it with --port. " + log
 	}
 	return because(h, fmt.Sprintf("It does not answer at %s on %s.", failover.Address(def.Port), status.Name), log)
 }

@@ -54,8 +54,11 @@ func buildRelease(ctx context.Context, a *Application, next *spec.ReleaseRecord)
 		return nil
 	case a.IsLive():
 		return fmt.Errorf("%s\nNothing was changed, and release %d stays live", honeyant.Plain(err), a.Live.Release.Number)
+	case isUnfinishedCopy(a.App): // its command removes it again
+		return fmt.Errorf("%s\nNothing was deployed", honeyant.Plain(err))
 	}
-	return fmt.Errorf("%s\nNothing was deployed. When you try again, give the same flags, and any variables with --env-file", honeyant.Plain(err))
+	return fmt.Errorf("%s\nNo release was made, and %s stays listed as stopped. When you try again, give the same flags, and any variables with --env-file",
+		honeyant.Plain(err), a.App.Name)
 }
 
 func (b *builder) complete(ctx context.Context) error {
@@ -69,7 +72,7 @@ func (b *builder) complete(ctx context.Context) error {
 	if isFresh && b.next.Files == b.Current.Files {
 		return nil
 	}
-	return release.Durably(b.files.Store.Root, func() (err error) {
+	err = release.Durably(b.files.Store.Root, func() (err error) {
 		if !isFresh {
 			m, err = b.build(ctx, m.Unbuilt(), stored)
 		}
@@ -78,6 +81,10 @@ func (b *builder) complete(ctx context.Context) error {
 		}
 		return b.putManifest(m, stored)
 	})
+	if err != nil || isFresh {
+		return err
+	}
+	return b.Builder.CheckWanted() // storing may take longer than the build
 }
 
 // inputs is kept only in the release's record, since a sum would let people check their guesses of

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -238,4 +239,28 @@ func TestAMigrationThatBuildsIsNamed(t *testing.T) {
 			t.Errorf("%s: %q", line, a.Notices)
 		}
 	}
+}
+
+func TestABuildThatNobodyWaitsForDoesNotGoLive(t *testing.T) {
+	r := newBuildRig(t)
+	if r == nil {
+		return
+	}
+	request := source.Request{Sites: []string{"shop.test"}, Public: "dist", Build: new("exit 1")}
+	r.refuses("page=1", request, "shop stays listed as stopped")
+	request.Build = new("mkdir dist && cp page dist/index.html")
+	r.deploy("page=1", request)
+
+	var hasGone atomic.Bool
+	r.Builder.IsAbandoned = hasGone.Load
+	r.Say = func(text string) {
+		if strings.HasPrefix(text, "Storing") {
+			hasGone.Store(true)
+		}
+	}
+	r.refuses("page=2", source.Request{Build: new("mkdir dist && echo new >dist/index.html")}, "cut off\nNothing was changed")
+	if err := r.setVariable("KEY", "new"); !strings.Contains(fmt.Sprint(err), "cut off") {
+		t.Errorf("a changed variable: %v", err)
+	}
+	r.runs(1, "dist/index.html=1")
 }

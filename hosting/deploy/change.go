@@ -117,6 +117,9 @@ func (a *Application) prepareImages(ctx context.Context, next *spec.ReleaseRecor
 	if err := supervisor.PrepareImages(ctx, a.Call, next.Named()); err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
+	if err := a.Builder.CheckWanted(); err != nil && next.Spec.Dockerfile {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
 	return nil
 }
 

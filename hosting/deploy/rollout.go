@@ -23,6 +23,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/fsutil"
+	"github.com/honeyant/honeyant/internal/human"
 )
 
 // lockPatience lets another command for the application end, or its machine be found dead.
@@ -123,9 +124,28 @@ func (a *Application) lock(ctx context.Context) (err error) {
 	defer cancel()
 	a.unlock, err = fsutil.TakeLock(patience, store)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return refusal("another command is changing %s; wait for its end, and try again", a.App.Name)
+		return a.refuseLocked(ctx, store+fsutil.LockSuffix)
+	}
+	if err == nil { // a killed command leaves its file, with an old time
+		_ = os.Chtimes(store+fsutil.LockSuffix, time.Time{}, time.Now()) // only a message needs it
 	}
 	return err
+}
+
+// refuseLocked says since when the other command has held the lock, and what it waits for.
+func (a *Application) refuseLocked(ctx context.Context, lock string) error {
+	text := "another command is changing " + a.App.Name
+	if info, err := os.Lstat(lock); err == nil {
+		text += ", and began " + human.About(max(time.Since(info.ModTime()), 0)) + " ago"
+	}
+	changes, _ := registry.ListJSON[spec.Change](ctx, a.registry(), spec.ChangePrefix) // the refusal stands without them
+	for _, c := range changes {
+		if c.App == a.App.Name && c.State == spec.Trying && !c.Pause {
+			return refusal("%s. It waits for the trial of %s, which lasts longer while the machine is busy. "+
+				"Try again after its end. To watch: honeyant app logs %s --follow", text, c.Subject(), a.App.Name)
+		}
+	}
+	return refusal("%s. It may be sending, building or copying files; wait for its end, and try again", text)
 }
 
 // load takes an application without a record for a new one.

@@ -105,3 +105,12 @@ func TestOtherApplicationsDoNotBecomeADockerfile(t *testing.T) {
 		r.refuses(loneImage+webProject, source.Request{UseDockerfile: true}, "another --name")
 	})
 }
+
+func TestAnImageThatNobodyWaitsForDoesNotGoLive(t *testing.T) {
+	playUpgraded(t, func(r *rig) {
+		r.deploy(loneImage+"main.go=1", withSite)
+		r.Builder.IsAbandoned = func() bool { return true }
+		r.refuses(loneImage+"main.go=2", again, "nothing was changed: the build was cut off")
+		r.runs(1, "main.go=1")
+	})
+}

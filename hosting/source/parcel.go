@@ -104,6 +104,8 @@ type Request struct {
 
 	// WantsEntrances is set by the sender, if the receiver knows it. See Entrance.
 	WantsEntrances bool `json:"wants_entrances,omitempty"`
+	// Heartbeats is set by the sender, if the receiver knows it. They follow the files then.
+	Heartbeats bool `json:"heartbeats,omitempty"`
 
 	// Commit is the hash of the commit that has all the files, if they are no working directory's.
 	Commit   string `json:"commit,omitempty"`

@@ -20,17 +20,18 @@ const maxRequest = manifest.MaxManifestBytes + 16<<20
 type Receiver struct {
 	Request Request
 
+	raw  *bufio.Reader // the stream as it arrives, compressed
 	from *bufio.Reader
 	to   io.Writer
 }
 
 // Receive reads the Request.
 func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
-	if _, err := fmt.Fprintln(to, greeting+takesCheckout+takesNamed+asksOfIgnored+namesWays+namesEntrances); err != nil {
+	if _, err := fmt.Fprintln(to, greeting+takesCheckout+takesNamed+asksOfIgnored+namesWays+namesEntrances+takesHeartbeats); err != nil {
 		return nil, err
 	}
-	unpacked := flate.NewReader(from)
-	r := &Receiver{from: bufio.NewReader(unpacked), to: to}
+	raw := bufio.NewReader(from)
+	r := &Receiver{raw: raw, from: bufio.NewReader(flate.NewReader(raw)), to: to}
 	d := json.NewDecoder(io.LimitReader(r.from, maxRequest))
 	d.DisallowUnknownFields() // a later version's flag must not be dropped
 	sent := struct {

@@ -48,6 +48,7 @@ type Sender struct {
 	Unnamed Unnamed
 
 	sent, total int64
+	isWhole     bool // all files have been sent
 }
 
 // Run returns when the receiver's output ends. A receiver that stops reading says why itself, so
@@ -55,7 +56,11 @@ type Sender struct {
 func (s *Sender) Run() error {
 	lines := bufio.NewReader(s.From)
 	err := s.send(lines)
-	_ = s.To.Close() // the receiver notices what it lacks
+	if s.isWhole && s.Request.Heartbeats {
+		defer s.startHeartbeats()()
+	} else {
+		_ = s.To.Close() // the receiver notices what it lacks
+	}
 	s.awaitEntrances(lines)
 	_, unprinted := io.Copy(s.Output, lines)
 	return errors.Join(err, unprinted)
@@ -93,7 +98,7 @@ func (s *Sender) send(lines *bufio.Reader) error {
 			return err
 		}
 	}
-	_ = packed.Close() // as above
+	s.isWhole = packed.Close() == nil
 	return nil
 }
 
@@ -101,6 +106,7 @@ func (s *Sender) send(lines *bufio.Reader) error {
 func (s *Sender) greet(lines *bufio.Reader) (*Request, error) {
 	knows, found := s.await(lines, greeting)
 	s.Request.WantsEntrances = strings.Contains(knows, namesEntrances)
+	s.Request.Heartbeats = strings.Contains(knows, takesHeartbeats)
 	if !strings.Contains(knows, namesWays) {
 		s.Request.omitWays()
 	}

@@ -94,7 +94,9 @@ func (s *ssh) close(hosts []*host) {
 	}
 	for _, h := range hosts {
 		ctx, cancel := context.WithTimeout(context.Background(), farewell)
-		_ = exec.CommandContext(ctx, s.command[0], append(s.command[1:len(s.command):len(s.command)], "-O", "exit", "--", h.login)...).Run()
+		cmd := exec.CommandContext(ctx, s.command[0], append(s.command[1:len(s.command):len(s.command)], "-O", "exit", "--", h.login)...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a second Ctrl-C must not end it
+		_ = cmd.Run()
 		cancel()
 	}
 	_ = os.RemoveAll(s.sockets) // a connection that is left ends by itself
