@@ -14,7 +14,8 @@ import (
 
 // Processes returns those of the service: the descendants of this one, and those in its containers.
 func (c *Candidate) Processes(ctx context.Context) []int {
-	return proc.WithDescendants(append([]int{os.Getpid()}, c.Containers(ctx)...)...)[1:]
+	descendants := proc.WithDescendants(os.Getpid())[1:]
+	return append(descendants, proc.WithDescendants(c.Containers(ctx)...)...)
 }
 
 // gauge measures the memory of processes. That walks their page tables, which costs more than a
