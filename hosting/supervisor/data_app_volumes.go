@@ -17,6 +17,9 @@ import (
 	"github.com/honeyant/honeyant/internal/fsutil"
 )
 
+// loneVolumes are those of a service that runs by a lone Dockerfile.
+type loneVolumes struct{ *Service }
+
 func loneKey(target string) string {
 	return compose.Anonymous(compose.LoneService, path.Join("/", target))
 }
@@ -31,7 +34,7 @@ func declaredBy(image *compose.Image) (targets []string) {
 
 // splitVolumes gives each new volume the directory that an outer one has at its path, which it
 // would otherwise cover. That is one rename, so a crash leaves the files in either place.
-func (s *Service) splitVolumes(root *os.Root, targets []string) error {
+func (s loneVolumes) splitVolumes(root *os.Root, targets []string) error {
 	for _, target := range slices.Sorted(slices.Values(targets)) {
 		key := loneKey(target)
 		if s.holds(key) {
@@ -50,7 +53,7 @@ func (s *Service) splitVolumes(root *os.Root, targets []string) error {
 
 // coveredBy returns the directory that a container sees at a path in the nearest outer volume, or
 // "". It follows no link, since a container could have aimed that at any file of the application.
-func (s *Service) coveredBy(root *os.Root, target string) (string, error) {
+func (s loneVolumes) coveredBy(root *os.Root, target string) (string, error) {
 	outer := path.Dir(target)
 	for outer != "/" && !s.holds(loneKey(outer)) {
 		outer = path.Dir(outer)
@@ -80,10 +83,10 @@ func (w *workshop) checkLoneVolumes(ctx context.Context) error {
 	if live == nil || next == nil || live.Sum() == next.Sum() {
 		return errors.Join(liveErr, nextErr)
 	}
-	if err := w.checkSwap(declaredBy(live), declaredBy(next)); err != nil {
+	if err := (loneVolumes{w.Service}).checkSwap(declaredBy(live), declaredBy(next)); err != nil {
 		return err
 	}
-	targets, err := w.volumesOverCode(next)
+	targets, err := loneVolumes{w.Service}.volumesOverCode(next)
 	if err != nil {
 		return err
 	}
@@ -101,7 +104,7 @@ func (w *workshop) checkLoneVolumes(ctx context.Context) error {
 }
 
 // checkSwap refuses what looks like a moved volume, since the program would find its data gone.
-func (s *Service) checkSwap(live, next []string) error {
+func (s loneVolumes) checkSwap(live, next []string) error {
 	for _, dropped := range live {
 		isKept := spec.KeyWithin(dropped, next...) // it may be a part of an outer one
 		files, err := s.names(placeOf(loneKey(dropped)))
@@ -120,7 +123,7 @@ func (s *Service) checkSwap(live, next []string) error {
 
 // volumesOverCode returns the volumes in which an image's files are no mere seed for the data:
 // those that it does not declare, and those around its working directory.
-func (s *Service) volumesOverCode(image *compose.Image) ([]string, error) {
+func (s loneVolumes) volumesOverCode(image *compose.Image) ([]string, error) {
 	declared := declaredBy(image)
 	targets := slices.DeleteFunc(slices.Clone(declared), func(target string) bool {
 		return !spec.KeyWithin(path.Join("/", image.Config.WorkingDir), target)

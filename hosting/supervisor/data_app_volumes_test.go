@@ -11,8 +11,8 @@ import (
 )
 
 // withVolumeFiles takes pairs of a volume's path and a file in it.
-func withVolumeFiles(t *testing.T, pairs ...[2]string) *Service {
-	s := &Service{Dir: t.TempDir()}
+func withVolumeFiles(t *testing.T, pairs ...[2]string) loneVolumes {
+	s := loneVolumes{&Service{Dir: t.TempDir()}}
 	for _, pair := range pairs {
 		file := filepath.Join(s.Place(loneKey(pair[0])), pair[1])
 		check(t, os.MkdirAll(filepath.Dir(file), 0o755))

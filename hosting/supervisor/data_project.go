@@ -65,7 +65,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 		return err
 	}
 	if l.lone != nil {
-		err = l.splitVolumes(root, config.Services[compose.LoneService].Implied)
+		err = loneVolumes{&l.Service}.splitVolumes(root, config.Services[compose.LoneService].Implied)
 	}
 	if err != nil {
 		return err
