@@ -28,7 +28,7 @@ func colonyWithReleases(t *testing.T, refused chan<- controller.Procedure) regis
 	const last, user = 4, 70001
 	var saved []snapshot.Snapshot
 	for n := 2; n <= last; n++ {
-		saved = append(saved, snapshot.Snapshot{Name: deploy.FilesSnapshot("shop", n), State: snapshot.Ready})
+		saved = append(saved, snapshot.Snapshot{Name: spec.FilesSnapshot("shop", n), State: snapshot.Ready})
 	}
 	answer := func(value any, err error) func(context.Context, json.RawMessage) (any, error) {
 		return func(context.Context, json.RawMessage) (any, error) { return value, err }

@@ -215,7 +215,7 @@ func showKeptData(w io.Writer, was *spec.ReleaseRecord, out deploy.Outcome) {
 	r := out.Release
 	if r.Restored && r != was {
 		command.Printf(w, "The data of just now are kept in the snapshot %s. To return to them: honeyant app rollback %s --before %d --data\n",
-			deploy.FilesSnapshot(r.App, r.Number), r.App, r.Number)
+			spec.FilesSnapshot(r.App, r.Number), r.App, r.Number)
 	}
 	if out.CutOff != 0 {
 		command.Printf(w, "An earlier attempt at this rollback failed. To restore the data from before that attempt: honeyant app rollback %s --before %d --data\n",

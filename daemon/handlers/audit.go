@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/internal/human"
@@ -52,6 +53,8 @@ type auditor struct {
 	state   State
 	known   func() *honeyant.Map
 	events  *eventRecorder
+
+	registry func() registry.Client
 
 	pauseTold atomic.Int64 // when a pause of the alerts was last sent, in Unix seconds
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cluster"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/buckets"
@@ -98,6 +99,14 @@ func registryPut(_ context.Context, c registry.Change) *act {
 		return &act{text: "removed " + c.Key}
 	}
 	return &act{text: "changed " + c.Key}
+}
+
+// snapshotRemoval keeps quiet about routine. A warning at each deploy would soon be ignored.
+func (a *auditor) snapshotRemoval(ctx context.Context, req snapshot.Request) *act {
+	ctx, cancel := context.WithTimeout(ctx, auditDeadline)
+	defer cancel()
+	did := &act{text: "removed the snapshot " + req.Name}
+	return did.warnIf(!spec.IsSpentSnapshot(ctx, a.registry(), req.Name))
 }
 
 func (a *auditor) snapshotPlan(ctx context.Context, req snapshot.ScheduleRequest) *act {

@@ -18,6 +18,9 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/api/registry"
+	"github.com/honeyant/honeyant/api/registry/registrytest"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/meta"
 	"github.com/honeyant/honeyant/storage/retention"
@@ -78,7 +81,9 @@ func TestEveryMethodIsClassifiedForTheAudit(t *testing.T) {
 // auditorOf returns the auditor of n1, and its log.
 func auditorOf(r *rig) (*auditor, *bytes.Buffer) {
 	log := new(bytes.Buffer)
-	return &auditor{self: 1, log: slog.New(slog.NewTextHandler(log, nil)), direct: r.direct, state: r, known: r.tracker.Map}, log
+	colony := registrytest.New()
+	return &auditor{self: 1, log: slog.New(slog.NewTextHandler(log, nil)), direct: r.direct, state: r, known: r.tracker.Map,
+		registry: func() registry.Client { return colony }}, log
 }
 
 // takeRemovals empties the queue of alerts.
@@ -107,6 +112,11 @@ func TestWhichCommandsAreLoggedAndWarnedOf(t *testing.T) {
 			return put("snapshot_schedules", `[{"every":"daily","keep":"`+keep+`"}]`)
 		}
 		ok := func() error { return nil }
+		for n := 1; n <= 7; n++ {
+			record, _ := json.Marshal(spec.ReleaseRecord{App: "shop", Number: n, Previous: n - 1, Restored: n == 3})
+			r.ok(nil, a.registry().Put(r.ctx, spec.ReleaseKey("shop", n), record))
+		}
+		r.ok(spec.UpdateApp(r.ctx, a.registry(), "shop", func(app *spec.App) { app.Last, app.Worked = 7, 7 }))
 		const bucket = `{"location":{"bucket":"b"},"credentials":{"secret_key":"SECRET"}}`
 		for _, c := range []struct {
 			method, params string
@@ -116,6 +126,13 @@ func TestWhichCommandsAreLoggedAndWarnedOf(t *testing.T) {
 		}{
 			{"snapshot.rm", `{"NAME":"a\nb"} and more`, ok, `removed the snapshot a\\nb`, true},
 			{"snapshot.rm", `{"name":"a"}`, fail(honeyant.Unavailable), "perhaps removed", true},
+			{"snapshot.rm", `{"name":"app.shop.4"}`, ok, "app.shop.4", false},
+			{"snapshot.rm", `{"name":"app.shop.4.db"}`, ok, "app.shop.4.db", false},
+			{"snapshot.rm", `{"name":"app.shop-staging.0"}`, ok, "app.shop-staging.0", false},
+			{"snapshot.rm", `{"name":"app.shop.5"}`, ok, "app.shop.5", true},
+			{"snapshot.rm", `{"name":"app.shop.3"}`, ok, "app.shop.3", true},
+			{"snapshot.rm", `{"name":"app.shop.4.failed"}`, ok, "app.shop.4.failed", true},
+			{"snapshot.rm", `{"name":"app.blog.1"}`, ok, "app.blog.1", true},
 			{"store.rm", `{"store":"s3://key:SECRET@b"}`, fail(honeyant.NotExist), "was refused", false},
 			{"store.rm", `{"store":"archive"}`, ok, "archive", true},
 			{"store.add", bucket, put("buckets", `[{"store":9,"secrets":"AAAA"}]`), "s3://b", false},

@@ -40,7 +40,7 @@ func (a *auditor) describers() map[string]describer {
 		"snapshot.close":    logs("closed the snapshots to ordinary users"),
 		"snapshot.open":     logs("opened the snapshots to ordinary users"),
 		"snapshot.plan":     reading(a.snapshotPlan),
-		"snapshot.rm":       warns("removed the snapshot", "name"),
+		"snapshot.rm":       reading(a.snapshotRemoval),
 		"store.add":         reading(a.storeAdd),
 		"store.rm":          warns("removed the store", "store"),
 		"token.create":      logs("made a join token"),

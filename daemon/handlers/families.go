@@ -84,7 +84,7 @@ func (f *families) wireLeader(n *Node) {
 	f.jobs = &jobCommands{table: n.Long}
 	f.recorder = &eventRecorder{log: n.Log, direct: direct}
 	f.audit = &auditor{self: self, log: n.Log, direct: direct, control: n.Control, state: n.State, known: n.Agent.Map,
-		events: f.recorder}
+		events: f.recorder, registry: n.Registry}
 	f.setups = &setup.Safe{Leader: direct, Map: n.Tracker.Map, Caller: callerOf}
 	f.roster = &roster{tracker: n.Tracker, known: n.Agent.Map}
 	f.voters = &voters{self: self, quorum: n.Quorum, fitness: n.Fitness}

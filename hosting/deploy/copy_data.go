@@ -26,7 +26,7 @@ import (
 const clonedDir = "data"
 
 // snapshotName is one that a purge of the copy removes.
-func (c *Copy) snapshotName() string { return FilesSnapshot(c.App.Name, 0) }
+func (c *Copy) snapshotName() string { return spec.CopySnapshot(c.App.Name) }
 
 // takeMoment takes one snapshot of the whole colony if the database lies elsewhere in it.
 func (c *Copy) takeMoment(ctx context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/internal/loss"
 )
@@ -50,7 +51,7 @@ func LoadDatabase(ctx context.Context, a *Application, databases *database.Clien
 	}
 	snapshot = "app." + name + ".load-" + time.Now().UTC().Format(snapshotTime)
 	a.Say("Taking a snapshot of its present data...")
-	if err := a.snapshotDatabase(ctx, db, snapshot+databaseSuffix); err != nil {
+	if err := a.snapshotDatabase(ctx, db, snapshot+spec.DatabaseSnapshotSuffix); err != nil {
 		return "", err
 	}
 	if err := a.takeSnapshot(ctx, a.Dir(), snapshot); err != nil { // a rollback needs both

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/internal/flakytest"
 )
@@ -26,7 +27,7 @@ func TestADeployIsWholeWhicheverMessageIsLost(t *testing.T) {
 			if isNew != (live > 1) || failure == nil && !isNew {
 				r.Errorf("release %d is live, with the file %q: %v", live, text, failure)
 			}
-			if isNew && !slices.Contains(r.events, "save "+FilesSnapshot("shop", live)) {
+			if isNew && !slices.Contains(r.events, "save "+spec.FilesSnapshot("shop", live)) {
 				r.Errorf("release %d has no way back: %q", live, r.events)
 			}
 			r.Call, r.Changes.Call = r.answer, r.answer

@@ -230,7 +230,7 @@ func (m *migration) fail(why string) {
 func (m *migration) prepareReturn(ctx context.Context) error {
 	failed := spec.FailedSnapshot(m.plan.App, m.plan.Number)
 	err := m.withDatabase(func(ctx context.Context, db *spec.AppDatabase) error {
-		if err := m.snapshotDatabase(ctx, db, failed+databaseSuffix); err != nil {
+		if err := m.snapshotDatabase(ctx, db, failed+spec.DatabaseSnapshotSuffix); err != nil {
 			return err
 		}
 		return m.prepare(ctx, db)

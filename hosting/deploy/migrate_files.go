@@ -53,7 +53,7 @@ func (m *migration) inSnapshot(name string) string {
 }
 
 func (m *migration) filesBefore() string {
-	return m.inSnapshot(FilesSnapshot(m.plan.App, m.plan.Number))
+	return m.inSnapshot(spec.FilesSnapshot(m.plan.App, m.plan.Number))
 }
 
 func (m *migration) filesAfter() string {

@@ -83,7 +83,7 @@ func chooseMoment(w When, files, databases []snapshot.Version) (m moment) {
 	m.files, m.database = named(files, w.Name), named(databases, w.Name)
 	switch {
 	case m.files.source == "" && m.database.source != "":
-		m.files = partner(files, m.database, strings.TrimSuffix(w.Name, databaseSuffix))
+		m.files = partner(files, m.database, strings.TrimSuffix(w.Name, spec.DatabaseSnapshotSuffix))
 		return m
 	case m.files.source == "":
 		tooNew := func(v snapshot.Version) bool { return !v.Began.Before(w.Before) }
@@ -94,7 +94,7 @@ func chooseMoment(w When, files, databases []snapshot.Version) (m moment) {
 		}
 		m.files = originOf(files[len(files)-1])
 	}
-	m.database = partner(databases, m.files, m.files.source+databaseSuffix)
+	m.database = partner(databases, m.files, m.files.source+spec.DatabaseSnapshotSuffix)
 	return m
 }
 

@@ -21,8 +21,6 @@ type Extractor func(ctx context.Context, dir string, at time.Time, to string) (m
 // farDir stands for the colony's root. No application's name begins with a dot.
 func farDir(app string) string { return spec.AppsDir + "/.far." + app }
 
-func farSnapshot(app string) string { return "app." + app + ".far" }
-
 func (a wayBack) fetchMoment(ctx context.Context, at time.Time, extract Extractor) (m moment, err error) {
 	if err := a.dropFar(ctx); err != nil { // of a command that was cut off
 		return m, err
@@ -32,7 +30,7 @@ func (a wayBack) fetchMoment(ctx context.Context, at time.Time, extract Extracto
 		m.database, err = a.fetchPart(ctx, a.App.Database.Server, at, extract)
 	}
 	if err == nil {
-		err = a.takeSnapshot(ctx, a.Mount+farDir(a.App.Name), farSnapshot(a.App.Name))
+		err = a.takeSnapshot(ctx, a.Mount+farDir(a.App.Name), spec.FarSnapshot(a.App.Name))
 	}
 	return m, errors.Join(err, a.removeTree(farDir(a.App.Name)))
 }
@@ -46,7 +44,7 @@ func (a wayBack) fetchPart(ctx context.Context, dir string, at time.Time, extrac
 	}
 	a.Say("Fetching " + a.Mount + dir + " from the far copy...")
 	made, err := extract(ctx, dir, at, a.Mount+top+dir)
-	return origin{farSnapshot(a.App.Name) + top, made, "the far copy"}, err
+	return origin{spec.FarSnapshot(a.App.Name) + top, made, "the far copy"}, err
 }
 
 // makeOpen overrules the umask.
@@ -60,7 +58,7 @@ func makeOpen(dir string) error {
 }
 
 func (a wayBack) dropFar(ctx context.Context) error {
-	return errors.Join(a.removeTree(farDir(a.App.Name)), a.removeSnapshot(ctx, farSnapshot(a.App.Name)))
+	return errors.Join(a.removeTree(farDir(a.App.Name)), a.removeSnapshot(ctx, spec.FarSnapshot(a.App.Name)))
 }
 
 // removeTree follows no link out of the colony.

@@ -46,7 +46,7 @@ func (a wayBack) leaveFar(ctx context.Context) {
 		err = a.dropFar(ctx)
 	}
 	if p != nil || err != nil {
-		a.Changes.Warn("Once the rollback has ended, remove the snapshot that it has fetched: honeyant snapshot rm " + farSnapshot(a.App.Name))
+		a.Changes.Warn("Once the rollback has ended, remove the snapshot that it has fetched: honeyant snapshot rm " + spec.FarSnapshot(a.App.Name))
 	}
 }
 
@@ -115,7 +115,7 @@ func (a wayBack) checkNamesake(past *release.SnapshotDir, o origin, releases []s
 // the oldest one that has stayed live stands in, as the nearest in time.
 func (a wayBack) liveThen(releases []spec.ReleaseRecord, o origin, sum string) (_ *spec.ReleaseRecord, isKept bool) {
 	fits := func(r *spec.ReleaseRecord) bool {
-		return r.Files == sum && r.Time.Before(o.time) && FilesSnapshot(r.App, r.Number) != o.source
+		return r.Files == sum && r.Time.Before(o.time) && spec.FilesSnapshot(r.App, r.Number) != o.source
 	}
 	oldest, wanted := a.Current, a.Current.Number
 	var undone *spec.ReleaseRecord // it was live until it was taken back

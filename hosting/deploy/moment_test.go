@@ -166,12 +166,12 @@ func TestADeployKeepsTheSnapshotThatAnotherRollbackReads(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deployTwice(php)
 		r.Changes.Warn = r.Say
-		name := DatabaseSnapshot("shop", 2)
+		name := spec.DatabaseSnapshot("shop", 2)
 		p := controller.NewProcedure(RestoreKind, "/apps/blog", restoreOrder{App: "blog", Files: "night", Database: name})
 		for _, p.Ended = range []bool{false, true} {
 			text, _ := json.Marshal(p)
 			r.ok(r.store.Put(r.Context(), spec.ProcedureKey(p.Dir), text))
-			for n := range keptMoments {
+			for n := range spec.KeptMoments {
 				r.deploy(fmt.Sprint("index.php=", p.Ended, "-", n), again)
 			}
 			kept, err := r.findSnapshot(r.Context(), name)

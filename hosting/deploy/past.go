@@ -21,10 +21,6 @@ import (
 
 const (
 	keptReleases = 10
-	// keptMoments is for how many releases the data from before them stay.
-	keptMoments = 3
-
-	databaseSuffix = ".db"
 
 	// The pause between two questions grows from firstAsk to askPace.
 	firstAsk = 10 * time.Millisecond
@@ -39,14 +35,6 @@ const (
 
 var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
 
-// FilesSnapshot names that of an application's directory from before a release.
-func FilesSnapshot(app string, number int) string { return fmt.Sprintf("app.%s.%d", app, number) }
-
-// DatabaseSnapshot names that of its database's server.
-func DatabaseSnapshot(app string, number int) string {
-	return FilesSnapshot(app, number) + databaseSuffix
-}
-
 // snapshot saves the data from before a release. Static files and a first release have none.
 func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error {
 	if r.Previous == 0 || r.Spec.Kind == spec.StaticApp {
@@ -59,11 +47,11 @@ func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error
 func (a *Application) saveData(ctx context.Context, number int) error {
 	// A file that no row names does less harm than a row without its file. So the rows come first.
 	if db := a.App.Database; db != nil {
-		if err := a.snapshotDatabase(ctx, db, DatabaseSnapshot(a.App.Name, number)); err != nil {
+		if err := a.snapshotDatabase(ctx, db, spec.DatabaseSnapshot(a.App.Name, number)); err != nil {
 			return err
 		}
 	}
-	return a.takeSnapshot(ctx, a.Dir(), FilesSnapshot(a.App.Name, number))
+	return a.takeSnapshot(ctx, a.Dir(), spec.FilesSnapshot(a.App.Name, number))
 }
 
 func (c *Colony) takeSnapshot(ctx context.Context, dir, name string) error {
@@ -166,7 +154,7 @@ func (a *Application) prune(ctx context.Context, live *spec.ReleaseRecord) error
 			kept = append(kept, r)
 			continue
 		}
-		if r.Number <= min(live.Number-keptMoments, live.Previous) && !r.Restored {
+		if r.SnapshotsExpired(live) {
 			if err := a.removeSnapshots(ctx, &r); err != nil {
 				return err
 			}
@@ -197,7 +185,7 @@ func precedesDeploy(releases []spec.ReleaseRecord, number int) bool {
 }
 
 func (a *Application) removeSnapshots(ctx context.Context, r *spec.ReleaseRecord) error {
-	for _, name := range []string{FilesSnapshot(r.App, r.Number), DatabaseSnapshot(r.App, r.Number)} {
+	for _, name := range []string{spec.FilesSnapshot(r.App, r.Number), spec.DatabaseSnapshot(r.App, r.Number)} {
 		if spec.RestoreReads(ctx, a.registry(), name) {
 			return fmt.Errorf("a rollback still needs the snapshot %s", name)
 		}

@@ -168,7 +168,7 @@ func (r *restoration) prepare(ctx context.Context, db *spec.AppDatabase) error {
 }
 
 func (r *restoration) prepareAccepting(ctx context.Context, db *spec.AppDatabase, mayEmpty bool) (err error) {
-	r.prepared, err = r.databases.Prepare(ctx, db, cmp.Or(r.order.Database, DatabaseSnapshot(r.order.App, r.order.Undone)), mayEmpty)
+	r.prepared, err = r.databases.Prepare(ctx, db, cmp.Or(r.order.Database, spec.DatabaseSnapshot(r.order.App, r.order.Undone)), mayEmpty)
 	return err
 }
 
@@ -236,7 +236,7 @@ func (r *restoration) restoreFiles(ctx context.Context) error {
 }
 
 func (r *restoration) earlierFiles() snapshot.Wanted {
-	w := FromSource(r.Mount, cmp.Or(r.order.Files, FilesSnapshot(r.order.App, r.order.Undone)), spec.AppDir(r.order.App))
+	w := FromSource(r.Mount, cmp.Or(r.order.Files, spec.FilesSnapshot(r.order.App, r.order.Undone)), spec.AppDir(r.order.App))
 	w.Replace = true
 	if w.Path != r.Dir() {
 		w.To = r.Dir()
@@ -248,7 +248,7 @@ func (r *restoration) putFilesBack(ctx context.Context) error {
 	if inodeOf(r.Dir()) == r.order.Directory {
 		return nil
 	}
-	err := RestoreSnapshot(ctx, r.Call, snapshot.Wanted{Path: r.Dir(), Name: FilesSnapshot(r.order.App, r.order.Number), Replace: true})
+	err := RestoreSnapshot(ctx, r.Call, snapshot.Wanted{Path: r.Dir(), Name: spec.FilesSnapshot(r.order.App, r.order.Number), Replace: true})
 	if errors.Is(err, errIncomplete) { // those files were damaged before
 		return nil
 	}

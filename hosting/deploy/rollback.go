@@ -87,7 +87,7 @@ func (a *Application) Rollback(ctx context.Context, w RollbackTarget, how contro
 
 // settleBefore completes a release that comes with the data from before another, and asks.
 func (a wayBack) settleBefore(ctx context.Context, next *spec.ReleaseRecord, target, undone int, confirm func([]string) error) (order restoreOrder, _ error) {
-	found, err := a.findSnapshot(ctx, FilesSnapshot(a.App.Name, undone))
+	found, err := a.findSnapshot(ctx, spec.FilesSnapshot(a.App.Name, undone))
 	if err != nil {
 		return order, err
 	}
@@ -134,7 +134,7 @@ func (a wayBack) findCutOff(ctx context.Context, releases []spec.ReleaseRecord) 
 		if !r.Restored || r.Previous != a.Current.Number {
 			continue
 		}
-		saved, err := a.findSnapshot(ctx, FilesSnapshot(a.App.Name, r.Number))
+		saved, err := a.findSnapshot(ctx, spec.FilesSnapshot(a.App.Name, r.Number))
 		if err != nil {
 			return 0, err
 		}

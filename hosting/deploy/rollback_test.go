@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/source"
 )
@@ -126,7 +127,7 @@ func TestNewVariablesKeepTheWayBackFromTheLastDeploy(t *testing.T) {
 		for n := range 2 * keptReleases {
 			r.changeVariables(map[string]string{"KEY": fmt.Sprint(n)})
 		}
-		if len(r.snapshots) != 1+keptMoments {
+		if len(r.snapshots) != 1+spec.KeptMoments {
 			t.Errorf("it keeps %v", r.snapshots)
 		}
 		r.goesBack(RollbackTarget{Data: true, Before: 3})

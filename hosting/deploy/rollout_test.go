@@ -232,7 +232,7 @@ func TestDataGoBackOnlyAfterThePresentOnesAreSaved(t *testing.T) {
 		for n := range 2 * keptReleases {
 			r.deploy(fmt.Sprint("index.php=later", n), again)
 		}
-		if len(r.snapshots) != 2*(keptMoments+2) {
+		if len(r.snapshots) != 2*(spec.KeptMoments+2) {
 			t.Errorf("the snapshots of the last releases and of both restores must stay: %v", r.snapshots)
 		}
 	})
@@ -367,7 +367,7 @@ func TestOldReleasesGoButNeverTheLastGoodOne(t *testing.T) {
 		for n := range 2 * keptReleases {
 			r.deploy(fmt.Sprint("same=a index.php=", n), php)
 		}
-		if files, _ := os.ReadDir(r.Mount + spec.StoreDir("shop")); len(files) != 2+2*keptReleases || len(r.snapshots) != keptMoments {
+		if files, _ := os.ReadDir(r.Mount + spec.StoreDir("shop")); len(files) != 2+2*keptReleases || len(r.snapshots) != spec.KeptMoments {
 			t.Errorf("%d files, %d snapshots", len(files), len(r.snapshots))
 		}
 		for n := range 2 * keptReleases {

@@ -144,6 +144,6 @@ func (c *Colony) abandonRestore(ctx context.Context, p *controller.Procedure, na
 		return err
 	}
 	c.Changes.Warn(fmt.Sprintf("Its rollback is given up, so its files and its database may not match. The data from before it are in the snapshots %s and %s.",
-		FilesSnapshot(name, order.Number), DatabaseSnapshot(name, order.Number)))
+		spec.FilesSnapshot(name, order.Number), spec.DatabaseSnapshot(name, order.Number)))
 	return nil
 }
