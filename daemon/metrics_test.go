@@ -21,12 +21,17 @@ import (
 // founded is a colony of one node, with its command socket.
 func founded(t *testing.T) (n *Node, dir string) {
 	t.Helper()
+	return foundedWith(t, Options{})
+}
+
+func foundedWith(t *testing.T, o Options) (n *Node, dir string) {
+	t.Helper()
 	address := socket.FreeAddressFor(t, "127.0.0.1")
 	dir = t.TempDir()
 	if _, err := Init(t.Context(), NodeOptions{Dir: dir, Listen: address, Capacity: 64 << 20}); err != nil {
 		t.Fatal(err)
 	}
-	n, err := Open(t.Context(), dir, Options{})
+	n, err := Open(t.Context(), dir, o)
 	if err != nil {
 		t.Fatal(err)
 	}
