@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -98,6 +100,48 @@ func TestACommandHasItsUserAndItsIsolationAlsoAfterAMove(t *testing.T) {
 		if got := launchProbe(t, colony, "n2", spec.Release{}, lowPort); !strings.HasPrefix(got, "user=70001 groups=70001 score=") {
 			t.Errorf("a plain service, with a low port %t: %s", lowPort, got)
 		}
+	}
+}
+
+// recoveringDatabase plays a PostgreSQL that refuses two logins before it asks for a password.
+func recoveringDatabase(t *testing.T) (_ *spec.AppDatabase, recovered *atomic.Bool) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	recovered = new(atomic.Bool)
+	go func() {
+		for refused := 0; ; refused++ {
+			c, err := l.Accept()
+			if err != nil {
+				return
+			}
+			answer := "E"
+			if refused >= 2 {
+				answer = "R"
+				recovered.Store(true)
+			}
+			_, _ = c.Read(make([]byte, 100))
+			_, _ = c.Write([]byte(answer))
+			c.Close()
+		}
+	}()
+	return &spec.AppDatabase{Recipe: "postgres", Address: l.Addr().String()}, recovered
+}
+
+func TestACommandStartsOnlyWhenItsDatabaseAnswers(t *testing.T) {
+	if !isolationtest.OnMachine(t) {
+		return
+	}
+	colony, release := isolationtest.Deploy(t, spec.CommandApp)
+	db, recovered := recoveringDatabase(t)
+	if _, err := spec.UpdateApp(t.Context(), colony, isolationtest.App, func(a *spec.App) { a.Database = db }); err != nil {
+		t.Fatal(err)
+	}
+	launchProbe(t, colony, "n1", release, false)
+	if !recovered.Load() {
+		t.Error("the command has run before its database took a login")
 	}
 }
 
