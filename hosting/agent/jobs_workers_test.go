@@ -137,6 +137,22 @@ func TestAWorkerMovesAndNeverRunsTwice(t *testing.T) {
 	})
 }
 
+func TestAWorkerRunsOnlyBesideItsService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newCrewWorld(t)
+		w.put("services/apps/shop", spec.Service{Path: "/apps/shop", Release: w.deploy(2, nil)})
+		w.goLive(2)
+		w.after(time.Minute, false, 0) // no machine has the service yet
+		for i, owner := range w.machines {
+			w.with(func() { w.owner = owner.id })
+			w.after(5*time.Minute, true, i+1)
+			if m := w.runner(); m != owner {
+				t.Fatalf("it runs on %s, and its service on %s", m.id, owner.id)
+			}
+		}
+	})
+}
+
 func TestAWorkerDoesNotHoldUpAShutdownWithoutALeader(t *testing.T) {
 	for _, alone := range []time.Duration{0, permit + renewPace} { // the second worker is killed by then
 		synctest.Test(t, func(t *testing.T) {
