@@ -68,6 +68,7 @@ var django = framework{
 	appendTo: []string{"requirements.txt", "shop/settings.py"},
 	edits:    `echo 'INSTALLED_APPS.append("shop")' >>shop/settings.py`,
 	files: map[string]string{
+		"gunicorn.conf.py":                 "timeout = 0 # the slow write lasts as long as a build",
 		"shop/__init__.py":                 "",
 		"shop/urls.py":                     djangoViews,
 		"shop/management/commands/work.py": djangoWorker,
