@@ -76,7 +76,7 @@ func (p *plan) lookAt(dir directory, at, name string) (found *entry, isPlain boo
 		return nil, false, err
 	}
 	found.Path = name
-	hasSize := func(e entry) bool { return e.Size == info.Size() }
+	hasSize := func(e entry) bool { return e.Sum != foreign && e.Size == info.Size() }
 	if !info.Mode().IsRegular() || !slices.ContainsFunc(p.versions(name), hasSize) {
 		return found, false, nil
 	}

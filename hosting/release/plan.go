@@ -34,6 +34,7 @@ type plan struct {
 	built   map[string]bool    // the target's build has made these, so it replaces what is there
 	// returned are the application's versions that a later release has replaced.
 	returned []entry
+	rendered spec.Paths // a cache of pages that the target replaces; see rendered.go
 
 	names   []string // all that it has looked at
 	removes []string // parents first
@@ -89,6 +90,9 @@ func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*pla
 }
 
 func (p *plan) decideAll() error {
+	if err := p.addRendered(); err != nil {
+		return err
+	}
 	p.lookAhead(p.names)
 	for _, name := range p.names {
 		if err := p.decide(name); err != nil {
@@ -197,7 +201,7 @@ func (p *plan) decide(name string) error {
 	}
 	// Frameworks rewrite what was built, also after the deploy has saved it. A file at a path that
 	// is neither a release's nor saved may be an upload, so it stays.
-	if p.built[name] && len(p.brought[name]) > 0 && found != nil && !found.IsDir() && !left {
+	if found != nil && !left && (p.rendered[name] || p.built[name] && len(p.brought[name]) > 0 && !found.IsDir()) {
 		p.brought[name] = append(p.brought[name], *found)
 		delete(p.own, name)
 	}
