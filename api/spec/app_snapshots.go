@@ -33,9 +33,13 @@ func CopySnapshot(app string) string { return FilesSnapshot(app, 0) }
 // FarSnapshot names that of the data which a rollback has fetched from the far copy.
 func FarSnapshot(app string) string { return "app." + app + ".far" }
 
-// SnapshotsExpired reports whether the data from before r need not stay.
+// SnapshotsExpired reports whether the data from before r need not stay. Only a deploy ends an
+// earlier deploy's way back.
 func (r *ReleaseRecord) SnapshotsExpired(live *ReleaseRecord) bool {
-	return r.Number <= min(live.Number-KeptMoments, live.Previous) && !r.Restored
+	if r.Restored || r.IsDeploy() && !live.IsDeploy() {
+		return false
+	}
+	return r.Number <= min(live.Number-KeptMoments, live.Previous)
 }
 
 // IsSpentSnapshot reports whether a command removes this snapshot as a matter of course: it has

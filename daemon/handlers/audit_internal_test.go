@@ -116,6 +116,11 @@ func TestWhichCommandsAreLoggedAndWarnedOf(t *testing.T) {
 			record, _ := json.Marshal(spec.ReleaseRecord{App: "shop", Number: n, Previous: n - 1, Restored: n == 3})
 			r.ok(nil, a.registry().Put(r.ctx, spec.ReleaseKey("shop", n), record))
 		}
+		for n, kind := range map[int]spec.ReleaseKind{2: spec.DeployRelease, 7: spec.VariablesRelease} {
+			record, _ := json.Marshal(spec.ReleaseRecord{App: "wiki", Number: n, Previous: n - 1, Cause: spec.ReleaseCause{Kind: kind}})
+			r.ok(nil, a.registry().Put(r.ctx, spec.ReleaseKey("wiki", n), record))
+		}
+		r.ok(spec.UpdateApp(r.ctx, a.registry(), "wiki", func(app *spec.App) { app.Last, app.Worked = 7, 7 }))
 		r.ok(spec.UpdateApp(r.ctx, a.registry(), "shop", func(app *spec.App) { app.Last, app.Worked = 7, 7 }))
 		const bucket = `{"location":{"bucket":"b"},"credentials":{"secret_key":"SECRET"}}`
 		for _, c := range []struct {
@@ -132,6 +137,7 @@ func TestWhichCommandsAreLoggedAndWarnedOf(t *testing.T) {
 			{"snapshot.rm", `{"name":"app.shop.5"}`, ok, "app.shop.5", true},
 			{"snapshot.rm", `{"name":"app.shop.3"}`, ok, "app.shop.3", true},
 			{"snapshot.rm", `{"name":"app.shop.4.failed"}`, ok, "app.shop.4.failed", true},
+			{"snapshot.rm", `{"name":"app.wiki.2"}`, ok, "app.wiki.2", true},
 			{"snapshot.rm", `{"name":"app.blog.1"}`, ok, "app.blog.1", true},
 			{"store.rm", `{"store":"s3://key:SECRET@b"}`, fail(honeyant.NotExist), "was refused", false},
 			{"store.rm", `{"store":"archive"}`, ok, "archive", true},
