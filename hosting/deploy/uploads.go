@@ -83,7 +83,7 @@ func checkUploads(a *Application, dir *os.Root, before, next *manifest.Manifest,
 // uploadFolder returns the directory that stands for a file, or "" if the file is no upload.
 // Numbered directories, as in uploads/2027/01, count as a part of the one above.
 func uploadFolder(name string) string {
-	if !mayBeUpload(name) || spec.IsPackagePath(name) {
+	if !mayBeUpload(name) || spec.IsPackagePath(name) || strings.Contains(name, "/.next/server/") {
 		return ""
 	}
 	top, _, isNested := strings.Cut(name, "/")

@@ -31,3 +31,13 @@ func TestCachesAndLogsStopNoDeploy(t *testing.T) {
 		r.runs(2, "img/b.png= var/cache/seed.json= up/.keep= img/cache/a.png=small var/cache/page=1 up/c.jpg=c")
 	})
 }
+
+func TestRenderedPagesAreNoUploads(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("index.php=1 web/.next/BUILD_ID=1 web/.next/server/app/index.rsc=1", php)
+		r.write(r.Mount+"/apps/shop", "web/.next/server/app/post.rsc=1")
+
+		r.deploy("index.php=1 web/.next/BUILD_ID=2 web/.next/server/app/index.rsc=2", again)
+		r.runs(2, "web/.next/server/app/index.rsc=2 web/.next/server/app/post.rsc=")
+	})
+}

@@ -22,11 +22,10 @@ const (
 func (p *plan) addRendered() error {
 	p.rendered = spec.Paths{}
 	for _, name := range p.names {
-		dir := path.Dir(name)
-		if path.Base(name) != nextjsBuildID || path.Base(dir) != nextjsDir {
+		if path.Base(name) != nextjsBuildID || path.Base(path.Dir(name)) != nextjsDir {
 			continue
 		}
-		if err := p.findRendered(path.Join(dir, nextjsPages)); err != nil {
+		if err := p.findRendered(name); err != nil {
 			return err
 		}
 	}
@@ -43,9 +42,17 @@ func (p *plan) addRendered() error {
 	return nil
 }
 
-func (p *plan) findRendered(top string) error {
-	found, _, err := inspect(p.dir, top)
-	if found == nil || !found.IsDir() {
+// findRendered leaves a build alone that the application has made itself.
+func (p *plan) findRendered(buildID string) error {
+	if _, wanted := p.want[buildID]; !wanted {
+		return nil
+	}
+	top := path.Join(path.Dir(buildID), nextjsPages)
+	if isReal, err := p.isRealDir(top); !isReal {
+		return err
+	}
+	found, err := p.look(buildID)
+	if err != nil || found != nil && (p.own[buildID] || !p.explains(found)) {
 		return err
 	}
 	return fs.WalkDir(p.dir.FS(), top, func(name string, _ fs.DirEntry, err error) error {
@@ -55,4 +62,16 @@ func (p *plan) findRendered(top string) error {
 		p.rendered[name] = true
 		return err
 	})
+}
+
+// isRealDir reports whether a path is a directory, with no link on the way.
+func (p *plan) isRealDir(name string) (bool, error) {
+	if name == "." {
+		return true, nil
+	}
+	if isReal, err := p.isRealDir(path.Dir(name)); !isReal {
+		return false, err
+	}
+	found, _, err := inspect(p.dir, name)
+	return found != nil && found.IsDir(), err
 }

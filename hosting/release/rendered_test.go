@@ -40,3 +40,21 @@ func TestALinkInThePlaceOfRenderedPagesIsNotFollowed(t *testing.T) {
 	r.deploy(files{".next/BUILD_ID": "2"})
 	r.has(files{".next/BUILD_ID": "2", "uploads/a": "photo", ".next/server": "->../uploads"})
 }
+
+func TestALinkAboveRenderedPagesIsKept(t *testing.T) {
+	r := newRig(t)
+	r.write(files{".next": "->/var/elsewhere"})
+	r.deploy(files{".next/BUILD_ID": "1"}, ".next")
+	r.has(files{".next": "->/var/elsewhere"})
+}
+
+func TestTheApplicationsOwnBuildKeepsItsPages(t *testing.T) {
+	r := newRig(t)
+	r.deploy(files{".next/BUILD_ID": "1"})
+	own := files{".next/BUILD_ID": "its own", ".next/server/page": "its own"}
+	r.write(own)
+	r.deploy(files{".next/BUILD_ID": "2"}, ".next/BUILD_ID")
+	r.has(own)
+	r.deploy(files{})
+	r.has(own)
+}
