@@ -39,7 +39,7 @@ var wordPressDifferences = []difference{
 		"WordPress 6.1 offers permalinks without /index.php only under servers that it knows; typed ones work"},
 	{`/(uploads|wp-includes)/$`, factStatus, `403`, `404`, "a directory without an index goes to index.php"},
 	{`/missing\.php$`, `Content-Type|title|has .*`, `.*`, `.*`, "a missing script gets the gateway's 404 page"},
-	hidden(`\.(crt|scss)|/wlwmanifest\.xml`),
+	hidden(`\.(crt|scss)|/wlwmanifest\.xml|/(composer|package|package-lock)\.json`),
 }
 
 // The plugin's job has no time to wait for. A scheduled post takes the same way, a minute later.
