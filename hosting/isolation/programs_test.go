@@ -65,7 +65,9 @@ func TestPythonStandsForPython3(t *testing.T) {
 		t.Error("a machine without Python has a link")
 	}
 	writeProgram(t, machine+"/python3", "three")
-	if !linkStandIns(links) || !linkStandIns(links) || runLine(t, machine, links, "python") != "three\n" {
-		t.Error("python does not run")
+	for _, call := range []string{"first", "second"} {
+		if !linkStandIns(links) || runLine(t, machine, links, "python") != "three\n" {
+			t.Errorf("python does not run after the %s call", call)
+		}
 	}
 }
