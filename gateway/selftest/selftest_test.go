@@ -67,7 +67,8 @@ func TestANaiveProxyFailsWhereItIsKnownTo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	limits := Limits{Connect: 500 * time.Millisecond, TLS: 500 * time.Millisecond, Header: 700 * time.Millisecond, Idle: 500 * time.Millisecond,
+	// The proxy applies the first three to healthy origins too, while all faults share the processor.
+	limits := Limits{Connect: 3 * time.Second, TLS: 3 * time.Second, Header: 3 * time.Second, Idle: 500 * time.Millisecond,
 		RateAfter: 500 * time.Millisecond, Close: 500 * time.Millisecond, Slack: 3 * time.Second}
 	front := naive(t, o, limits)
 	rows, err := Run(t.Context(), Options{Front: front, Origin: o, Limits: limits})
