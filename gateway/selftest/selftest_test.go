@@ -67,7 +67,7 @@ func TestANaiveProxyFailsWhereItIsKnownTo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The proxy applies the first three to healthy origins too, while all faults share the processor.
+	// The first three also bind healthy origins, which share the processor with all faults.
 	limits := Limits{Connect: 3 * time.Second, TLS: 3 * time.Second, Header: 3 * time.Second, Idle: 500 * time.Millisecond,
 		RateAfter: 500 * time.Millisecond, Close: 500 * time.Millisecond, Slack: 3 * time.Second}
 	front := naive(t, o, limits)
