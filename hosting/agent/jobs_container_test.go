@@ -23,7 +23,7 @@ import (
 // playDocker serves an engine with two containers of the application, of which web publishes the
 // port. Its docker command records its arguments for isolationtest.Seen.
 func playDocker(t *testing.T, port int) {
-	const script = "#!/bin/sh\nprintf '[%s]' \"$@\" >/mnt/probe/next && mv /mnt/probe/next /mnt/probe/seen\n"
+	const script = "#!/bin/sh\nprintf '[%s]' \"$@\" >/mnt/.cache/next && mv /mnt/.cache/next /mnt/.cache/seen\n"
 	dir := t.TempDir()
 	l, err := net.Listen("unix", "/mnt/engine")
 	if err := errors.Join(err, os.WriteFile(dir+"/docker", []byte(script), 0o755)); err != nil {

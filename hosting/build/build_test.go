@@ -120,7 +120,7 @@ func TestNoProcessOutlivesItsBuild(t *testing.T) {
 	if !isolationtest.OnMachine(t) {
 		return
 	}
-	const held = "/mnt/probe/held"
+	const held = "/mnt/.cache/held"
 	const daemon = "exec 3<>" + held + fsutil.LockSuffix + "; flock 3 || exit 9; setsid sleep 600 & echo started; "
 	for _, c := range []struct{ end, line, want string }{
 		{"exit", "true", "<nil>"},

@@ -33,8 +33,9 @@ const (
 )
 
 // Probe is a line for the shell that records how it runs. Seen returns that record.
+// It lies in a scratch place, since data on a local disk would tie a service to its machine.
 const Probe = `echo user=$(id -u) groups=$(id -G) score=$(cat /proc/self/oom_score_adj) tmp=$(cat /tmp/whose 2>/dev/null || echo own) ` +
-	`token=$TOKEN >/mnt/probe/next && mv /mnt/probe/next /mnt/probe/seen`
+	`token=$TOKEN >/mnt/.cache/next && mv /mnt/.cache/next /mnt/.cache/seen`
 
 // Isolated is what Probe sees as a process of the application.
 const Isolated = "user=70001 groups=70001 score=300 tmp=own token=secret"
@@ -78,7 +79,7 @@ func prepare() error {
 		os.WriteFile(proc.Self.KillScore(), []byte("100"), 0),
 		os.WriteFile("/tmp/whose", []byte("machine's"), 0o644),
 		os.MkdirAll(NodeDir+"/run", 0o755), spec.AllowedRoles{Services: true}.Save(NodeDir),
-		os.Mkdir("/mnt/probe", 0o777), os.Chmod("/mnt/probe", 0o777), JoinSlice())
+		os.Mkdir("/mnt/.cache", 0o777), os.Chmod("/mnt/.cache", 0o777), JoinSlice())
 }
 
 // cover gives a file another text, in this namespace.
@@ -90,7 +91,7 @@ func cover(file, text string) error {
 // JoinSlice makes this process believe that systemd has started it in the application's slice. It
 // is for the played machine only.
 func JoinSlice() error {
-	if _, err := os.Stat("/mnt/probe"); err != nil {
+	if _, err := os.Stat("/mnt/.cache"); err != nil {
 		return err
 	}
 	return cover(fmt.Sprintf("/proc/%d/cgroup", os.Getpid()), "0::/colony.slice/"+isolation.Slice(User)+"/test.service\n")
@@ -143,8 +144,8 @@ func Deploy(t *testing.T, kind spec.AppKind) (registry.Client, spec.Release) {
 func Seen(t *testing.T) string {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < patience; time.Sleep(5 * time.Millisecond) {
-		if text, err := os.ReadFile("/mnt/probe/seen"); err == nil {
-			must(t, os.Remove("/mnt/probe/seen"))
+		if text, err := os.ReadFile("/mnt/.cache/seen"); err == nil {
+			must(t, os.Remove("/mnt/.cache/seen"))
 			return strings.TrimSpace(string(text))
 		}
 	}
