@@ -1,7 +1,7 @@
 // Package release keeps the files of an application's releases, and puts one release in the place
 // of another. The application runs in one directory, where it also writes. So only files that a
 // release has brought, and that are still as it brought them, are ever replaced or deleted.
-// Data are not even then: see data.go. The one exception is a cache of pages: see rendered.go.
+// Data are not even then: see data.go. Built files and cached pages go with their build.
 //
 // Invariant: an Install that was cut off is finished, or undone, by the next one.
 //
