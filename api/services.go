@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/spec"
 )
 
 // ServiceStatus is a directory for which machines run `honeyant run --one`.
@@ -31,6 +32,10 @@ type ServiceStatus struct {
 	// Memory is what it needs, and FreeMemory what those of Standby have, as far as that is known.
 	Memory     int64            `json:"memory_bytes,omitempty"`
 	FreeMemory map[string]int64 `json:"free_memory_bytes,omitempty"`
+
+	// Copies is nil unless it is an application in copies. Node is then one that runs a copy, and
+	// Standby has the other machines that do, or could.
+	Copies *spec.Copies `json:"copies,omitempty"`
 
 	// Verdict is only in a Status.
 	Verdict *availability.Verdict `json:"verdict,omitempty"`

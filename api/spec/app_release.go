@@ -53,6 +53,9 @@ type AppSpec struct {
 	// KeepChanged leaves the files that the application has changed, without a question.
 	KeepChanged bool `json:"keep_changed,omitempty"`
 
+	// Copies lets several machines run it at once, from a read-only release. It needs level 9.
+	Copies CopyCount `json:"copies,omitempty"`
+
 	// Checks are the paths that must work on each of its sites.
 	Checks []string `json:"checks,omitempty"`
 	// Workers has their command lines, by name.
@@ -107,7 +110,7 @@ func ReleaseKey(app string, number int) string {
 
 // Named returns how definitions name the release.
 func (r *ReleaseRecord) Named() Release {
-	return Release{App: r.App, Number: r.Number, Files: r.Files}
+	return Release{App: r.App, Number: r.Number, Files: r.Files, Copies: r.Spec.Copies}
 }
 
 // LoadRelease returns a release. Errors: NotExist.

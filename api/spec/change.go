@@ -55,6 +55,8 @@ type Change struct {
 
 	// Unvisited is true until the gates may let visitors reach that release.
 	Unvisited bool `json:"unvisited,omitempty"`
+	// Beside is the release whose copies serve until then, if there are any. It needs level 9.
+	Beside Release `json:"beside,omitzero"`
 
 	Worked bool      `json:"worked,omitempty"` // at first, so its command has reported success
 	Why    []Problem `json:"why,omitempty"`    // it has failed, in sentences

@@ -26,6 +26,8 @@ type Release struct {
 
 	Restarts int  `json:"restarts,omitempty"` // a new count starts its programs again
 	Paused   bool `json:"paused,omitempty"`   // nothing may use its directory, but a migration
+
+	Copies CopyCount `json:"copies,omitempty"` // see AppSpec
 }
 
 // IsAppName reports whether a name can be that of a directory, a Compose project and a database.

@@ -120,5 +120,7 @@ const (
 
 	Copies = 9 // an application may be a copy of another, and its jobs and workers may be off
 
+	RunsInCopies = 9 // several machines may run an application at once
+
 	InnerRoots = 9 // a mount may show a directory below the root of its FUSE connection
 )
