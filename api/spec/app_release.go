@@ -54,7 +54,7 @@ type AppSpec struct {
 	KeepChanged bool `json:"keep_changed,omitempty"`
 
 	// Copies lets several machines run it at once, from a read-only release. It needs level 9.
-	Copies CopyCount `json:"copies,omitempty"`
+	Copies CopyCount `json:"copies,omitempty" flag:"copies"`
 
 	// Checks are the paths that must work on each of its sites.
 	Checks []string `json:"checks,omitempty"`

@@ -33,6 +33,7 @@ type deployFlags struct {
 	dotEnv   bool
 	openPort openPortFlag
 	install  bool
+	copies   string
 	build    string
 	migrate  string
 	target   string
@@ -82,6 +83,7 @@ func (d *deployFlags) command(o *options) *cobra.Command {
 	f.StringVar(&d.Public, "public", "", "the part of DIR that is served, for static files and --php")
 	f.StringVar(&d.Database, "db", "", "give the application its own database: postgres or mariadb")
 	f.BoolVar(&d.install, installFlag, false, "install the packages that the application needs on the machines (default: ask on a terminal)")
+	f.StringVar(&d.copies, "copies", "", "run the program on `N` machines at once, from a read-only release; all is one copy on each machine, and off one writable directory")
 	f.StringVar(&d.build, "build", "", "the build: a shell `LINE` that makes the release's files in the colony, such as 'npm ci && npm run build'; '' removes the build")
 	f.StringVar(&d.migrate, "migrate", "", "the migration: a shell `LINE` that each deploy runs once, before the release starts; '' removes the migration")
 	f.StringVar(&d.MigrateIn, "migrate-in", "", "the Compose `SERVICE` in whose container the migration runs (default: the one with the port)")
@@ -151,6 +153,13 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 	}
 	if given("allow-from") && len(d.AllowFrom) == 0 {
 		d.AllowFrom = []string{""}
+	}
+	if given("copies") {
+		count, err := spec.ParseCopyCount(d.copies)
+		if err != nil {
+			return err
+		}
+		d.Copies = &count
 	}
 	if given("build") {
 		d.Build = &d.build

@@ -209,6 +209,8 @@ func TestEachRememberedFlagIsPrintedAndReadAgain(t *testing.T) {
 	for field, value := range reflect.ValueOf(&full).Elem().Fields() {
 		if field.Tag.Get("flag") != "" && value.Kind() == reflect.Bool {
 			value.SetBool(true)
+		} else if field.Tag.Get("flag") != "" && value.CanInt() {
+			value.SetInt(-1)
 		} else if field.Tag.Get("flag") != "" {
 			value.SetString("a")
 		}

@@ -137,7 +137,7 @@ func (a *Application) prepareFiles(ctx context.Context, next *spec.ReleaseRecord
 		return err
 	}
 	a.Say("Preparing its files...")
-	if a.Live.Service != nil {
+	if a.hasOwner() {
 		a.decoded.Forget()
 		return supervisor.PrepareFiles(ctx, a.Call, next.Named())
 	}

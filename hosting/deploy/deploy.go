@@ -100,6 +100,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err != nil {
 		return nil, err
 	}
+	if err := chooseCopies(a, &appSpec, r); err != nil {
+		return nil, err
+	}
 	if err := chooseWorkers(a, &appSpec, &offered); err != nil {
 		return nil, err
 	}

@@ -66,6 +66,8 @@ type Request struct {
 
 	Checks []string `json:"checks,omitempty"` // an empty path stands for none
 
+	Copies *spec.CopyCount `json:"copies,omitempty"`
+
 	// Build is the line of a build, or "" to have none.
 	Build *string `json:"build,omitempty"`
 	// Migrate is the line of a migration, or "" to have none. MigrateIn is its container.
