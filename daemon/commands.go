@@ -9,6 +9,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/daemon/drill"
 	"github.com/honeyant/honeyant/daemon/handlers"
+	"github.com/honeyant/honeyant/hosting/copies"
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/internal/syncx"
 	"github.com/honeyant/honeyant/internal/worker"
@@ -46,6 +47,7 @@ func (n *Node) methods() api.Methods {
 		api.Bind(api.ExportRmMethod, n.exports.Remove),
 		api.Bind(NodeMeetMethod, n.peers.meetCommand),
 		api.Bind(forward.ServiceAddressMethod, forwardCommands{n.mounts.Locate, n.forwarder}.address),
+		api.Bind(copies.DrainMethod, n.forwarder.Drain),
 		api.Bind(api.CacheMethod, n.cache.status),
 		api.Bind(api.CacheClearMethod, n.cache.clear),
 		api.Bind(api.VolumeLinkMethod, links.link),

@@ -25,6 +25,10 @@ func (n builder) newForwarder() *forward.Forwarder {
 			err = spec.ServiceOwnerMethod.Call(ctx, n.commands.AskLeader, dir, &owner)
 			return owner, err
 		},
+		Copies: func(ctx context.Context, dir string) (found forward.Targets, err error) {
+			err = forward.ServiceCopiesMethod.Call(ctx, n.commands.AskLeader, dir, &found)
+			return found, err
+		},
 		Names: func(ctx context.Context) (map[uint32]string, error) {
 			known, err := spec.LoadNeighbours(ctx, registry.Client{Call: n.commands.AskLeader}.List)
 			if err != nil {
@@ -51,7 +55,8 @@ func (c forwardCommands) address(_ context.Context, r forward.Route) (string, er
 	if err != nil {
 		return "", err
 	}
-	return c.forwarder.Address(forward.Route{Path: path.Clean("/" + dir), Port: r.Port})
+	r.Path = path.Clean("/" + dir)
+	return c.forwarder.Address(r)
 }
 
 // hearServices takes the stamp of the services, which is 0 without any.

@@ -38,6 +38,7 @@ type followModule struct {
 	Socket string `json:"socket,omitempty"` // of the daemon; default: the one that has mounted Dir
 
 	owner *ownerCache
+	trial *ownerCache // for the probes of a release in copies
 }
 
 // CaddyModule implements caddy.Module.
@@ -76,12 +77,17 @@ func CheckFollow(dir, port string) error {
 // Provision connects nothing yet: the daemon may start later.
 func (m *followModule) Provision(caddy.Context) error {
 	m.owner = &ownerCache{ask: door.ServiceAddress(m.Dir, m.Port, m.Socket)}
+	m.trial = &ownerCache{ask: door.TrialAddress(m.Dir, m.Port, m.Socket)}
 	return CheckFollow(m.Dir, m.Port)
 }
 
 // GetUpstreams returns the owner. After an error, Caddy tries again or answers 503.
 func (m *followModule) GetUpstreams(r *http.Request) ([]*reverseproxy.Upstream, error) {
-	address, err := m.owner.address(r.Context())
+	owner := m.owner
+	if triesCopies(r) {
+		owner = m.trial
+	}
+	address, err := owner.address(r.Context())
 	if err != nil {
 		return nil, err
 	}

@@ -99,6 +99,16 @@ func answersWithFile(r *http.Request) {
 	}
 }
 
+// triesCopies reports whether a request is a probe of a release in copies that is on trial.
+func triesCopies(r *http.Request) bool {
+	held, isApp := r.Context().Value(heldKey{}).(*heldWriter)
+	if !isApp || !spec.IsForProbes(held.pass) {
+		return false
+	}
+	note, _, _ := held.note("") // a gate always has one
+	return note.InCopies()
+}
+
 // WriteHeader implements http.ResponseWriter.
 func (w *heldWriter) WriteHeader(status int) {
 	stream := strings.HasPrefix(w.Header().Get("Content-Type"), "text/event-stream")

@@ -38,6 +38,7 @@
 //	source, database, isolation   files, databases and users on one machine
 //	build, compose, release       what is built from the files
 //	failover, forward, remote     where a service runs, and how it is reached
+//	copies                        which machines run an application at once
 //	controller                    changes, on the leader
 //	agent                         each machine's reconciliation
 //	supervisor                    a service's unit

@@ -36,6 +36,7 @@ type restored struct {
 }
 
 type route struct {
-	Path string `json:"path"`
-	Port int    `json:"port"`
+	Path  string `json:"path"`
+	Port  int    `json:"port"`
+	Trial bool   `json:"trial,omitempty"`
 }

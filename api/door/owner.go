@@ -16,6 +16,15 @@ import (
 // runs nowhere. The daemon forwards to one of the colony's services; any other is at its owner.
 // Without a socket, it asks the daemon that has mounted dir. Call it from one goroutine at a time.
 func ServiceAddress(dir, port, socket string) func(context.Context) (string, error) {
+	return findAddress(dir, port, socket, false)
+}
+
+// TrialAddress is ServiceAddress for the copies of the live release, even if another is served.
+func TrialAddress(dir, port, socket string) func(context.Context) (string, error) {
+	return findAddress(dir, port, socket, true)
+}
+
+func findAddress(dir, port, socket string, trial bool) func(context.Context) (string, error) {
 	return func(ctx context.Context) (string, error) {
 		if socket == "" {
 			real, found, err := socketOf(dir)
@@ -30,8 +39,8 @@ func ServiceAddress(dir, port, socket string) func(context.Context) (string, err
 		daemon := api.NewClient(filepath.Dir(socket))
 		number, _ := strconv.Atoi(port) // no service has the port 0
 		var address, host string
-		err := serviceAddressMethod.Call(ctx, daemon.Call, route{dir, number}, &address)
-		if address != "" || errors.Is(err, honeyant.Unavailable) {
+		err := serviceAddressMethod.Call(ctx, daemon.Call, route{dir, number, trial}, &address)
+		if address != "" || trial || errors.Is(err, honeyant.Unavailable) {
 			return address, err
 		}
 		err = api.ServiceHostMethod.Call(ctx, daemon.Call, api.OwnerRequest{Path: dir}, &host)

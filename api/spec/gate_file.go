@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -44,7 +45,8 @@ func (g Gate) ForProbes() Gate { return g + probesSuffix }
 // Admit opens a gate that was open for probes. Those that run keep their locks.
 func (g Gate) Admit() error { return os.Rename(string(g.ForProbes()), string(g)) }
 
-// Open lets requests pass, and notes for what. The gate must have been closed.
+// Open lets requests pass, and notes for what. The gate must have been closed, unless both
+// releases run in copies.
 func (g Gate) Open(note any) error {
 	text, err := json.Marshal(note)
 	if err := errors.Join(err, os.MkdirAll(filepath.Dir(string(g)), 0o700)); err != nil {
@@ -77,6 +79,12 @@ func (g Gate) Opened(note any) time.Time {
 func (g Gate) Close(ctx context.Context) error {
 	return errors.Join(g.close(ctx), g.ForProbes().close(ctx))
 }
+
+// CloseProbes takes the probes' gate away, and leaves that of the visitors as it is.
+func (g Gate) CloseProbes() error { return os.RemoveAll(string(g.ForProbes())) }
+
+// IsForProbes reports whether a request has passed that gate.
+func IsForProbes(pass *os.File) bool { return strings.HasSuffix(pass.Name(), probesSuffix) }
 
 func (g Gate) close(ctx context.Context) error {
 	aside := string(g) + closedSuffix

@@ -13,7 +13,8 @@ type GateState string
 const (
 	GateDraining GateState = "draining" // new requests wait, and earlier ones still run
 	GateClosed   GateState = "closed"   // none runs, nor does the application's PHP
-	GateTrying   GateState = "trying"   // only probes pass
+	GateBeside   GateState = "beside"   // requests pass to the copies of the release before
+	GateTrying   GateState = "trying"   // only probes reach the release
 	GateOpen     GateState = "open"
 )
 
@@ -41,7 +42,7 @@ func (r *Report) Gate(app string) GateReport {
 func Undrained(machines []Machine, r Release) (names []string) {
 	for _, m := range machines {
 		g := m.Report.Gate(r.App)
-		if m.Up && m.Report.Allowed.Sites && (g.Release != r || g.State == GateDraining) {
+		if m.Up && m.Report.Allowed.Sites && (g.Release != r || g.State == GateDraining || g.State == GateBeside) {
 			names = append(names, m.Name)
 		}
 	}

@@ -6,6 +6,8 @@ package spec
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -29,6 +31,18 @@ type GateNote struct {
 	Fronts []string `json:"fronts,omitempty"` // see ReleaseRecord
 	// Earlier is the sum of the files before, whose hashed assets are still served, or "".
 	Earlier string `json:"earlier,omitempty"`
+	// Sites is the SumOfSites of a release in copies.
+	Sites string `json:"sites,omitempty"`
+}
+
+// SumOfSites changes with all that sites say, except for their release.
+func SumOfSites(sites ...Site) string {
+	sum := sha256.New()
+	for _, s := range sites {
+		s.Release = Release{}
+		_ = json.NewEncoder(sum).Encode(s) // it has only plain values
+	}
+	return fmt.Sprintf("%.16x", sum.Sum(nil))
 }
 
 // KeepsOut reports whether this change keeps visitors from a release.

@@ -32,6 +32,11 @@ type SiteReport struct {
 	Problem *Problem  `json:"problem,omitempty"`
 	Since   time.Time `json:"since,omitzero"` // of the Problem, or else since it is served
 
+	// Beside means that the last probe has tried a release in copies, while visitors got the one
+	// before. TrialProblem is then its result, and Problem stays that of the release before.
+	Beside       bool     `json:"beside,omitempty"`
+	TrialProblem *Problem `json:"trial_problem,omitempty"`
+
 	// These are only for an application. RefusesFront means that its front page gives a status such
 	// as 404, as it may. Unanswered means that a probe behind the closed gate has got no answer,
 	// or an error after a request has given up there.
@@ -50,6 +55,14 @@ type SiteReport struct {
 
 // Answers reports whether the gateway's last probe of the site has found no fault.
 func (r SiteReport) Answers() bool { return r.Served && r.Probed && (r.Problem == nil || r.Refused) }
+
+// ReleaseProblem returns the fault that the last probe has found in Release.
+func (r SiteReport) ReleaseProblem() *Problem {
+	if r.Beside {
+		return r.TrialProblem
+	}
+	return r.Problem
+}
 
 // Certified reports whether the site has a valid certificate there, or needs none.
 func (r SiteReport) Certified(now time.Time) bool {

@@ -71,11 +71,14 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 	if err != nil {
 		return err
 	}
+	service := supervisor.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir}
+	if ran, err := o.runCopies(ctx, service); ran || err != nil {
+		return err
+	}
 	standing, restart := context.WithCancel(ctx)
 	defer restart()
 	wake := make(chan struct{}, 1)
-	data := &supervisor.DataWatch{Service: supervisor.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir},
-		Credential: credential, Restart: restart, Wake: wake}
+	data := &supervisor.DataWatch{Service: service, Credential: credential, Restart: restart, Wake: wake}
 	host := &supervisor.Host{NodeDir: o.dir, CheckSource: forward.CheckSource, Dir: at.local(), Data: data, Starter: []string{proc.Self.Program(), recipeCommand},
 		Mounts: func(ctx context.Context) ([]string, error) { return mountPoints(ctx, daemon.Call) },
 		Clear:  func(ctx context.Context, s *spec.Service) { o.clearRemains(ctx, data, s) }}
@@ -106,7 +109,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 		wall.Raise(def)
 		go work.Watch(able, at.local(), def)
 		go shares.Run(able, def, func() bool { return latest.Load().Answers })
-		return o.runStored(able, data, def, func() spec.ServiceReport { return *latest.Load() })
+		return o.runStored(able, data, def, func() spec.ServiceReport { return *latest.Load() }, s.NextRelease)
 	})
 	if next := s.Next(); served != nil && next != nil {
 		agent.RestartOwnUnit(context.WithoutCancel(ctx), served, next)
@@ -148,10 +151,10 @@ func flagsOf(dir string, s *spec.Service) runFlags {
 		port: s.Port, stored: true}
 }
 
-func (o *options) runStored(ctx context.Context, data *supervisor.DataWatch, s *spec.Service, latest func() spec.ServiceReport) error {
+func (o *options) runStored(ctx context.Context, data *supervisor.DataWatch, s *spec.Service, latest func() spec.ServiceReport, next func() spec.Release) error {
 	f := flagsOf(data.Dir, s)
 	f.def, f.latest, f.data = s, latest, data
-	f.replaced = func() bool { return errors.Is(context.Cause(ctx), supervisor.ErrChanged) }
+	f.replaced = func() bool { return errors.Is(context.Cause(ctx), supervisor.ErrChanged) && !next().InCopies() }
 	spec, err := f.storedCommand(s)
 	if err != nil {
 		return err

@@ -82,7 +82,7 @@ var quietMethods = slices.Concat(
 	[]string{"audit.act"},
 	// Gateways and daemons call them all the time.
 	strings.Fields(`hosting.gateway hosting.machines hosting.service registry.clock registry.get registry.list registry.stamp registry.watch`),
-	strings.Fields(`service.activity service.address service.owner service.routes`),
+	strings.Fields(`copies.attend copies.drain copies.report service.activity service.address service.copies service.owner service.routes`),
 	// They destroy nothing, or no more than a program on a mount can.
 	strings.Fields(`alerts.test backup.verify backup.verify.start cache.clear file.put mount node.meet owner.release
 		program scrub service.attend service.ended service.handover service.host service.note service.report

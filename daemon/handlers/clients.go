@@ -16,7 +16,7 @@ var clientReads = []string{
 	"colony.status", "colony.data", "colony.contents", "colony.volumes", "colony.events", "colony.folders", "folders.start",
 	"node.show", "store.ls", "volume.ls", "worker.ls", "job.get", "backup.ls", "backup.past", "alerts.ls", "service.list",
 	"policy.cost", "policy.reach", "lease.holders", "file.read",
-	"service.owner", "service.routes",
+	"service.copies", "service.owner", "service.routes",
 	"snapshot.ls", "snapshot.having", "snapshot.schedules", "trash.list", "trash.deletions",
 	"trash.history", "trash.retention",
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/daemon/setup"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/copies"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/internal/webui"
@@ -99,6 +100,8 @@ func (f *families) leaderMethods() api.Methods {
 		api.Bind(failover.ServiceAttendMethod, f.leaderServices.attend),
 		api.Bind(failover.ServiceNoteMethod, f.leaderServices.note),
 		api.Bind(api.ServiceListMethod, f.leaderServices.list),
+		api.Bind(copies.AttendMethod, f.leaderServices.attendCopy),
+		api.Bind(forward.ServiceCopiesMethod, f.leaderServices.findCopies),
 		api.Bind(spec.ServiceOwnerMethod, f.leaderServices.owner),
 		api.Bind(forward.ServiceRoutesMethod, routeList{f.registry}.routes),
 		api.Bind(api.ServiceHandOverMethod, f.leaderServices.handOver),
@@ -192,6 +195,7 @@ func (f *families) localMethods() api.Methods {
 
 		api.Bind(failover.ServiceFindMethod, f.services.find),
 		api.Bind(failover.ServiceReportMethod, f.services.report),
+		api.Bind(copies.ReportMethod, f.services.reportCopy),
 		api.Bind(failover.ServiceStayMethod, f.services.stay),
 		api.Bind(failover.ServiceEndedMethod, f.services.ended),
 		api.Bind(api.ServiceLsMethod, f.services.list),

@@ -16,6 +16,7 @@ import (
 
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
+	"github.com/honeyant/honeyant/hosting/copies"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/internal/host/socket"
@@ -48,6 +49,9 @@ type leaderServices struct {
 	mu        sync.Mutex
 	scheduler *failover.Scheduler
 	made      time.Time
+
+	copies      *copies.Board
+	definitions *copies.Registry
 }
 
 // current returns a new scheduler in each leadership: another leader may have heard runners
@@ -61,6 +65,7 @@ func (ls *leaderServices) current() (*failover.Scheduler, error) {
 	}
 	if ls.scheduler == nil || ls.scheduler.Epoch != epoch {
 		ls.scheduler, ls.made = &failover.Scheduler{Epoch: epoch}, time.Now()
+		ls.beginCopies(epoch)
 	}
 	return ls.scheduler, nil
 }
@@ -151,7 +156,7 @@ func (ls *leaderServices) describe(scheduler *failover.Scheduler) []api.ServiceS
 		ls.describeStarts(&one, &s)
 		all = append(all, one)
 	}
-	return all
+	return ls.withCopies(context.Background(), all)
 }
 
 func (ls *leaderServices) describeStarts(one *api.ServiceStatus, s *failover.Service) {
@@ -237,32 +242,36 @@ func (sc *serviceCommands) checkMount(r failover.Report) error {
 	return nil
 }
 
-// relayReport gives up when another node leads. To wait for a dead leader would delay the
-// fail-over, or cost the runner its command.
 func (sc *serviceCommands) relayReport(ctx context.Context, r failover.Report) (o failover.Order, err error) {
 	if err := sc.checkMount(r); err != nil {
 		return o, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	var held time.Duration
 	if !r.Running { // a ping or a look while the scheduler holds the answer would wake the daemons
 		ctx, held = rpc.WithoutPings(ctx), failover.LongestHold
 	}
+	r.Node = sc.self
+	err = sc.relay(ctx, held, func(ctx context.Context) error { return failover.ServiceAttendMethod.Call(ctx, sc.ask, r, &o) })
+	return o, err
+}
+
+// relay gives a call up when another node leads. To wait for a dead leader would delay the
+// fail-over, or cost the runner its command.
+func (sc *serviceCommands) relay(ctx context.Context, held time.Duration, call func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	leader := sc.leaderNow()
 	go func() {
 		defer cancel()
 		sc.awaitChange(ctx, leader, held)
 	}()
-	r.Node = sc.self
-	err = failover.ServiceAttendMethod.Call(ctx, sc.ask, r, &o)
-	switch {
+	switch err := call(ctx); {
 	case err == nil || ctx.Err() == nil:
-		return o, err
+		return err
 	case wait.Over(socket.ShuttingDown(ctx)):
-		return o, honeyant.E("", honeyant.Unavailable, "", errors.New("the daemon is stopping"))
+		return honeyant.E("", honeyant.Unavailable, "", errors.New("the daemon is stopping"))
 	}
-	return o, errNewLeader("")
+	return errNewLeader("")
 }
 
 // awaitChange returns when another node leads, which it checks only after a delay. With a delay,

@@ -30,7 +30,7 @@ func (rl routeList) routes(ctx context.Context, _ api.None) ([]forward.Listing, 
 	all := []forward.Listing{}
 	for _, s := range n.Services {
 		if s.Port != 0 {
-			all = append(all, forward.Listing{Route: routeOf(s.Path, s.Port), Callers: n.Callers(s)})
+			all = append(all, forward.Listing{Route: routeOf(s.Path, s.Port), Callers: n.Callers(s), InCopies: s.Release.InCopies()})
 		}
 	}
 	return all, nil

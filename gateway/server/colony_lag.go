@@ -27,7 +27,7 @@ func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.En
 	}
 	for _, e := range now {
 		var s spec.Site
-		if bytes.Equal(known[e.Key], e.Value) || json.Unmarshal(e.Value, &s) != nil || s.Release.App == "" {
+		if bytes.Equal(known[e.Key], e.Value) || json.Unmarshal(e.Value, &s) != nil || s.Release.App == "" || staysOpen(known[e.Key], s) {
 			continue
 		}
 		gate := spec.GateOf(nodeDir, s.Release.App)
@@ -35,6 +35,12 @@ func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.En
 			_ = wait.For(ctx, closedPace) // the loop sees the end
 		}
 	}
+}
+
+// staysOpen reports whether only the release of a site in copies changes. Its gate need not close.
+func staysOpen(before []byte, now spec.Site) bool {
+	var s spec.Site
+	return json.Unmarshal(before, &s) == nil && s.Release.InCopies() && now.Release.InCopies() && spec.SumOfSites(s) == spec.SumOfSites(now)
 }
 
 func opensOnAnother(gate spec.Gate, r spec.Release) bool {

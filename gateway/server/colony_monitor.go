@@ -64,6 +64,10 @@ type health struct {
 	admitted time.Time // when that has ended
 	changing bool      // it is about to close, closed, trying or fresh
 
+	triesBeside bool  // see gateView
+	beside      bool  // the last probe did so
+	trialFault  error // its result
+
 	refusesFront bool // see spec.SiteReport
 	selfHeld     bool // see finding
 }
@@ -72,6 +76,7 @@ type health struct {
 type finding struct {
 	fault      error
 	began, end opening
+	beside     bool
 
 	refusesFront bool
 	selfHeld     bool // the page may have failed because the gate has held its own request
@@ -174,6 +179,7 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 		if t.add.Gate != "" { // the daemon keeps that gate closed while a dropped name leads to it
 			r.Release.App = filepath.Base(t.add.Gate)
 			r.RefusesFront, r.Unanswered = h.refusesFront, h.trying && (h.fault == errNoAnswer || h.selfHeld)
+			r.Beside, r.TrialProblem = h.beside, problemOf(h.trialFault)
 		}
 		if !r.Refused {
 			r.Problem, r.Since = problemOf(h.fault), h.since
@@ -186,10 +192,10 @@ func (m *monitor) look(ctx context.Context, before map[string]*health, heard boo
 func (m *monitor) probe(ctx context.Context, t target, ready bool, done chan<- finding) {
 	gate := t.viewGate()
 	t.note = gate.note
-	found := finding{began: gate.opening}
+	found := finding{began: gate.opening, beside: gate.beside}
 	asked := time.Now()
 	found.refusesFront, found.fault = t.probe(ctx, m.agent, ready)
-	if gate.trying && found.fault != nil {
+	if gate.trying && !gate.beside && found.fault != nil {
 		found.selfHeld = t.wasSelfHeld(ctx, asked)
 	}
 	found.end = t.viewGate().opening
@@ -204,7 +210,12 @@ func (h *health) collect() {
 		if found.began != found.end {
 			return
 		}
-		h.note(found.fault)
+		h.beside, h.trialFault = found.beside, nil
+		if found.beside { // a bad release must not take the site out of DNS
+			h.trialFault = found.fault
+		} else {
+			h.note(found.fault)
+		}
 		h.due, h.opening = time.Now().Add(probePace), found.began
 		h.ended, h.refusesFront = time.Now(), found.refusesFront
 		h.selfHeld = found.selfHeld
@@ -214,7 +225,7 @@ func (h *health) collect() {
 			h.worked = h.ended
 		}
 	default:
-		if !h.began.IsZero() && time.Since(h.began) >= probeDeadline && h.closed.IsZero() {
+		if !h.began.IsZero() && time.Since(h.began) >= probeDeadline && h.closed.IsZero() && !h.triesBeside {
 			h.note(errNoAnswer)
 		}
 	}

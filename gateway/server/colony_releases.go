@@ -53,7 +53,8 @@ type opening struct {
 type gateView struct {
 	opening
 	note   spec.GateNote
-	trying bool // only probes pass
+	trying bool // only probes reach the release
+	beside bool // visitors reach the release before
 }
 
 func (t target) viewGate() (v gateView) {
@@ -65,6 +66,9 @@ func (t target) viewGate() (v gateView) {
 	v.trying = !v.since.IsZero()
 	if !v.trying {
 		v.since = gate.Opened(&v.note)
+	} else if v.note.InCopies() {
+		var open spec.Release
+		v.beside = !gate.Opened(&open).IsZero() && open != v.note.Release
 	}
 	v.release = v.note.Release
 	return v
@@ -118,7 +122,7 @@ func (h *health) checkGate(t target) (open bool) {
 	if h.trying && !now.trying {
 		h.admitted = time.Now()
 	}
-	h.trying = now.trying
+	h.trying, h.triesBeside = now.trying, now.beside
 	fresh := time.Since(now.since).Abs() < freshFor || time.Since(h.admitted) < freshFor
 	h.changing = now.since.IsZero() || now.trying || fresh || now.release != t.release
 	if now.since.IsZero() {
@@ -127,7 +131,7 @@ func (h *health) checkGate(t target) (open bool) {
 	}
 	h.closed = time.Time{}
 	pace := freshProbePace
-	if now.trying && h.fault != nil && time.Since(now.since).Abs() < eagerFor {
+	if now.trying && (h.fault != nil || h.trialFault != nil) && time.Since(now.since).Abs() < eagerFor {
 		pace = gatePace
 	}
 	if now.opening != h.opening || (now.trying || fresh) && time.Since(h.ended) >= pace {

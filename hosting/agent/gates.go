@@ -44,6 +44,7 @@ type Gates struct {
 	Pools  AppPools // nil if the machine can run none
 	// Install gives the directory of an application its release, unless its sites name another one.
 	Install func(ctx context.Context, r spec.Release, uid uint32) error
+	Reroute func(dir string) // forward.Forwarder.Reroute
 	Log     *slog.Logger
 
 	passages map[string]*passage // by application; only Run touches it
@@ -56,6 +57,7 @@ type wanted struct {
 	release spec.Release
 	uid     uint32 // of its FPM
 	service bool
+	sites   string // spec.SumOfSites, for a release in copies
 }
 
 // Run returns when ctx ends, and leaves the gates as they are.
@@ -108,14 +110,24 @@ func (k *Gates) follow(whole, period context.Context) {
 func listWanted(ctx context.Context, colony registry.Client) (map[string]wanted, error) {
 	entries, err := colony.List(ctx, registry.Sites)
 	all, stored := map[string]wanted{}, map[string]time.Time{}
+	sites := map[string][]spec.Site{}
 	for _, e := range entries {
 		var s spec.Site
 		unread := json.Unmarshal(e.Value, &s)
 		app := s.Release.App
-		if unread != nil || app == "" || s.Check() != nil || e.Modified.Before(stored[app]) {
+		if unread != nil || app == "" || s.Check() != nil {
 			continue
 		}
-		all[app], stored[app] = wanted{s.Release, s.UID, s.Follow != ""}, e.Modified
+		sites[app] = append(sites[app], s)
+		if !e.Modified.Before(stored[app]) {
+			all[app], stored[app] = wanted{release: s.Release, uid: s.UID, service: s.Follow != ""}, e.Modified
+		}
+	}
+	for app, w := range all {
+		if w.release.InCopies() {
+			w.sites = spec.SumOfSites(sites[app]...)
+			all[app] = w
+		}
 	}
 	return all, err
 }

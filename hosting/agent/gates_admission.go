@@ -28,6 +28,7 @@ func (p *passage) open(ctx context.Context) {
 		return unread == nil && unknown == nil
 	})
 	if !unvisited {
+		p.awaitServed(ctx)
 		p.insist(ctx, func() error { return p.gate.Open(note) })
 		return
 	}
@@ -37,12 +38,13 @@ func (p *passage) open(ctx context.Context) {
 	}
 	p.tell(spec.GateTrying)
 	p.awaitAdmission(ctx)
+	p.awaitServed(ctx)
 	p.insist(ctx, p.gate.Admit)
 }
 
 // gateNote names no pages if the release's record is lost: that must not keep a site closed.
 func (p *passage) gateNote(ctx context.Context) (spec.GateNote, error) {
-	note := spec.GateNote{Release: p.release}
+	note := spec.GateNote{Release: p.release, Sites: p.sites}
 	r, err := spec.LoadRelease(ctx, p.Colony, p.release.App, p.release.Number)
 	if err == nil {
 		note.Checks, note.Fronts = r.Spec.Checks, r.Fronts
@@ -96,7 +98,7 @@ func (p *passage) worksHere() (works bool) {
 		if r.Release.App != p.release.App {
 			continue
 		}
-		if r.Release != p.release || r.Problem != nil {
+		if r.Release != p.release || r.ReleaseProblem() != nil {
 			return false
 		}
 		works = true

@@ -60,7 +60,7 @@ func AwaitDrain(ctx context.Context, colony registry.Client, running *spec.Servi
 	}
 	serves := func(m spec.Machine) bool {
 		g := m.Report.Gate(old.App)
-		inUse := g.State == spec.GateDraining || g.State.Runs() && g.Release == old
+		inUse := g.State == spec.GateDraining || g.State == spec.GateBeside || g.State.Runs() && g.Release == old
 		return m.Up && m.Report.Allowed.Sites && (inUse || !m.Heard)
 	}
 	awaitMachines(ctx, colony, func(machines []spec.Machine) bool { return !slices.ContainsFunc(machines, serves) })

@@ -30,11 +30,12 @@ const (
 type order struct {
 	Release spec.Release `json:"release"`
 	UID     uint32       `json:"uid"`
+	NodeDir string       `json:"node_dir,omitempty"` // for a release in copies
 }
 
 // Install is for Gates.Install.
 func (in Children) Install(ctx context.Context, r spec.Release, uid uint32) error {
-	kept, err := in.Run(ctx, InstallArgument, "installs a release of "+r.App, order{r, uid})
+	kept, err := in.Run(ctx, InstallArgument, "installs a release of "+r.App, order{Release: r, UID: uid})
 	if kept != "" {
 		in.Log.Warn("files stay as an application has written them", "app", r.App, "release", r.Number, "files", fmt.Sprintf("%.2000s", kept))
 	}
@@ -52,6 +53,11 @@ func (o order) install(ctx context.Context, colony registry.Client, mount string
 		return err
 	}
 	defer tree.Close()
+	if o.Release.InCopies() {
+		if err := Unpack(ctx, colony, tree, o.NodeDir, o.Release); err != nil {
+			return err
+		}
+	}
 	lock, err := tree.Store.OpenFile(InstallLockFile, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
@@ -63,23 +69,32 @@ func (o order) install(ctx context.Context, colony registry.Client, mount string
 	if err != nil {
 		return fmt.Errorf("cannot lock %s: %w", lock.Name(), err)
 	}
-	all, err := listWanted(ctx, colony)
-	if err != nil {
+	if live, err := o.isLive(ctx, colony); !live {
 		return err
-	}
-	if all[o.Release.App].release != o.Release {
-		return errors.New("its sites name another release now")
 	}
 	app, err := spec.LoadApp(ctx, colony, o.Release.App)
 	if err != nil && !errors.Is(err, honeyant.NotExist) {
 		return err
 	}
 	tree.Roles = app.Roles
-	tree.Roles.Static = o.UID == 0
+	tree.Roles.Static = o.UID == 0 && !o.Release.InCopies()
 	tree.UID = cmp.Or(o.UID, app.UID) // a static site names none
 	kept, err := tree.Install(ctx, o.Release.Files)
 	for _, name := range kept {
 		fmt.Fprintln(os.Stdout, name)
 	}
 	return err
+}
+
+// isLive gives no error for a release in copies, which may still serve beside the live one.
+func (o order) isLive(ctx context.Context, colony registry.Client) (bool, error) {
+	if o.Release.InCopies() {
+		def, err := colony.Get(ctx, spec.ServiceKey(spec.AppDir(o.Release.App)))
+		return err == nil && releaseOf(def) == o.Release, err
+	}
+	all, err := listWanted(ctx, colony)
+	if err == nil && all[o.Release.App].release != o.Release {
+		err = errors.New("its sites name another release now")
+	}
+	return err == nil, err
 }

@@ -67,10 +67,16 @@ func (p *passage) note(problem *spec.Problem) {
 }
 
 func (p *passage) run(ctx context.Context) {
-	var open spec.Release
-	if !p.gate.Opened(&open).IsZero() && open == p.release {
+	var open spec.GateNote
+	switch {
+	case p.gate.Opened(&open).IsZero():
+	case open.Release == p.release && open.Sites == p.sites:
 		p.tell(spec.GateOpen)
+		p.insist(ctx, p.gate.CloseProbes) // the release beside it may have been taken back
 		p.startPool(ctx)
+		return
+	case p.staysOpen(open):
+		p.replaceBeside(ctx)
 		return
 	}
 	p.tell(spec.GateDraining)
@@ -82,6 +88,8 @@ func (p *passage) run(ctx context.Context) {
 	switch {
 	case p.release.Paused:
 		return
+	case p.release.InCopies():
+		await(ctx, p.copyAnswers)
 	case p.service:
 		await(ctx, p.serviceAnswers)
 	default:

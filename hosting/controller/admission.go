@@ -80,7 +80,7 @@ func (h *evaluation) shown() showing {
 			least = min(least, h.shownByService(s))
 		case s.isDeployed():
 			p := h.poll(s)
-			if p.good+p.unanswered == 0 {
+			if p.good+p.unanswered == 0 || h.keepsVisitors() && len(p.errors)+p.pending+p.closed > 0 {
 				return shownNothing
 			}
 		}
@@ -89,6 +89,12 @@ func (h *evaluation) shown() showing {
 }
 
 func (h *evaluation) shownByService(s step) showing {
+	if s.inCopies() {
+		if slices.ContainsFunc(h.copiesOf(s), spec.Copy.Answers) {
+			return shownAll
+		}
+		return shownNothing
+	}
 	status := h.now.service(s.path())
 	c := h.now.crew(s.path(), h.state.entries[s.Key].Version, status.Node)
 	switch {

@@ -163,6 +163,9 @@ func (k *Coordinator) begin(ctx context.Context, b *registryState, r *Request, d
 	t.More = len(t.Steps) - len(t.Keys)
 	t.App, t.Release = subjectOf(t.Steps)
 	t.Unvisited = r.Unvisited && t.Release != 0 && t.reversible()
+	if t.Unvisited && slices.ContainsFunc(t.Steps, step.inCopies) {
+		t.Beside = b.served(t.App)
+	}
 	if len(b.trials) > 0 {
 		t.Number = b.trials[0].Number + 1
 	}

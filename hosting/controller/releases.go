@@ -64,10 +64,10 @@ func (h *evaluation) poll(s step) (p poll) {
 		case !gate.State.Runs():
 			p.closed++
 		case g.Report.Gateway == nil && g.Report.GatewayProblem != nil, r != nil && r.Refused:
-		case r == nil, r.Release != site.Release, r.Problem != nil && g.Report.Stalled:
+		case r == nil, r.Release != site.Release, r.ReleaseProblem() != nil && g.Report.Stalled:
 			p.pending++
-		case r.Problem != nil:
-			p.errors.Add(site.Name+" fails", g.Name, r.Problem)
+		case r.ReleaseProblem() != nil:
+			p.errors.Add(site.Name+" fails", g.Name, r.ReleaseProblem())
 			if r.Unanswered {
 				p.unanswered++
 			}
@@ -103,6 +103,9 @@ func (h *evaluation) release(s step) checkResult {
 	seen.erring = 0
 	if p.closed == 0 || p.good > 0 {
 		seen.waiting += h.clocks.tick
+	}
+	if h.keepsVisitors() && len(p.errors) > 0 { // each gateway has tried the copy that its visitors would get
+		p.good = 0
 	}
 	awaited := p.pending+p.closed > 0 && seen.waiting < LoadPatience && !h.trial.Worked
 	switch {

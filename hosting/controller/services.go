@@ -87,6 +87,9 @@ func (h *evaluation) service(s step) checkResult {
 		h.clocks.services[s.Key] = &serviceClocks{}
 	}
 	seen := h.clocks.services[s.Key]
+	if s.inCopies() {
+		return h.copies(s, seen)
+	}
 	status := h.now.service(s.path())
 	version := h.state.entries[s.Key].Version
 	c := h.now.crew(s.path(), version, status.Node)
@@ -121,14 +124,19 @@ func (h *evaluation) service(s step) checkResult {
 		return silence(slow, &def, &status)
 	case c.able > 0:
 		return silence(failing, &def, &status)
-	case h.trial.Worked || len(c.lacks) == 0: // the machines have changed, not the definition
+	}
+	return h.unable(&c, seen, lacking)
+}
+
+// unable judges a definition that no machine runs, after they have all lacked something for so long.
+func (h *evaluation) unable(c *crew, seen *serviceClocks, lacking time.Duration) (v checkResult) {
+	if h.trial.Worked || len(c.lacks) == 0 || c.able > 0 { // the machines have changed, not the definition
 		return checkResult{health: unknown}
 	}
 	seen.lacking = lacking + h.clocks.tick
 	if seen.lacking < h.Steady { // the old command may still have had the port
 		return checkResult{health: unknown}
 	}
-	var v checkResult
 	for _, n := range c.lacks {
 		v = v.and(because(broken, fmt.Sprintf("%s cannot run it: %s.", spec.Listed(n.Machines), strings.TrimSuffix(n.Text, ".")), n.Do))
 	}

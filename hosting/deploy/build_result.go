@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/build"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -60,7 +61,7 @@ func (b *builder) checkMade(m *manifest.Manifest, made spec.Paths) error {
 		commands = append(commands, spec.LineCommand(line))
 	}
 	for _, command := range commands {
-		if len(command) > 0 && isOwnProgram(command[0]) && checkProgram(command[0], &source.Request{Manifest: m}) != nil {
+		if len(command) > 0 && supervisor.IsOwnProgram(command[0]) && checkProgram(command[0], &source.Request{Manifest: m}) != nil {
 			return refusal("the build has not made %s, or not as a program that can be started", command[0])
 		}
 	}

@@ -10,8 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
-	"github.com/honeyant/honeyant/hosting/failover"
-	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 func needsUser(kind spec.AppKind) bool {
@@ -26,7 +25,7 @@ func hasService(kind spec.AppKind) bool {
 func (a *Application) definitions(named spec.Release, appSpec *spec.AppSpec, uid uint32) controller.Request {
 	r := controller.Request{Replace: true}
 	if hasService(appSpec.Kind) {
-		r.Services = []spec.Service{service(named, appSpec, uid)}
+		r.Services = []spec.Service{supervisor.Definition(named, appSpec, uid)}
 	}
 	for _, name := range appSpec.Sites {
 		s := site(named, appSpec, uid)
@@ -57,23 +56,6 @@ func site(named spec.Release, appSpec *spec.AppSpec, uid uint32) spec.Site {
 		s.Private = appSpec.Private
 	default:
 		s.Follow = fmt.Sprint(dir, ":", appSpec.Port)
-	}
-	return s
-}
-
-func service(named spec.Release, appSpec *spec.AppSpec, uid uint32) spec.Service {
-	s := spec.Service{
-		Path: spec.AppDir(named.App), Port: appSpec.Port, Command: appSpec.Command, Release: named,
-		PortAccess: appSpec.PortAccess, OpenPorts: appSpec.OpenPorts, AllowFrom: appSpec.AllowFrom,
-		StopSignal: "TERM", StopTimeout: failover.DefaultStopTimeout, Timeout: failover.DefaultTimeout,
-	}
-	if appSpec.Kind == spec.ComposeApp {
-		s.Command = source.ComposeCommand(named.App)
-		return s
-	}
-	s.SetOwnUser(uid)
-	if isOwnProgram(appSpec.Command[0]) { // the machines look for a program before the release is installed
-		s.Command = append([]string{"env"}, appSpec.Command...)
 	}
 	return s
 }

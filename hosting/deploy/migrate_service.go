@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/controller"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
@@ -36,7 +37,7 @@ func migrationService(r *spec.ReleaseRecord, uid uint32) spec.Service {
 	if appSpec.Kind == spec.PHPApp {
 		appSpec.Command = []string{"php"}
 	}
-	return service(named, &appSpec, uid)
+	return supervisor.Definition(named, &appSpec, uid)
 }
 
 // forgetRun keeps the run of an earlier application with the same name from passing for this one.

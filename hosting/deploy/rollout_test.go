@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 var (
@@ -441,7 +442,7 @@ func TestDataGoBackOnlyAfterTheJobsHaveStopped(t *testing.T) {
 }
 
 func TestAProjectIsNamedApartFromThoseOfPeople(t *testing.T) {
-	s := service(spec.Release{App: "shop"}, &spec.AppSpec{Kind: spec.ComposeApp}, 0)
+	s := supervisor.Definition(spec.Release{App: "shop"}, &spec.AppSpec{Kind: spec.ComposeApp}, 0)
 	if got := strings.Join(s.Command, " "); got != "docker compose -p honeyant-shop up" {
 		t.Error(got)
 	}

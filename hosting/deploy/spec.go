@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -117,9 +118,6 @@ func checkServed(s *spec.AppSpec, m *manifest.Manifest) error {
 	return nil
 }
 
-// isOwnProgram reports whether a command's first word names a file of the application.
-func isOwnProgram(word string) bool { return strings.Contains(word, "/") && !path.IsAbs(word) }
-
 func checkProgram(word string, r *source.Request) error {
 	name := path.Clean(word)
 	e, found := r.Manifest.Find(name)
@@ -127,7 +125,7 @@ func checkProgram(word string, r *source.Request) error {
 	switch {
 	case strings.ContainsAny(word, " ="):
 		return refusal("%q is no program. Write the command's words apart, or: -- sh -c 'LINE'. Variables go into --env-file", word)
-	case !isOwnProgram(word), r.HasBuild():
+	case !supervisor.IsOwnProgram(word), r.HasBuild():
 	case !found && !slices.ContainsFunc(r.Manifest.Entries, isAbove):
 		return refusal("%s has no %s; build or install it there first, or add --build 'COMMAND'", r.Source, word)
 	case found && e.Target == "" && (e.IsDir() || e.Mode&0o100 == 0):
@@ -139,7 +137,7 @@ func checkProgram(word string, r *source.Request) error {
 // checkStoredProgram is for a command that the colony remembers, and so the sender does not know.
 // Any other fault is left to the trial.
 func checkStoredProgram(a *Application, next *spec.ReleaseRecord) error {
-	if next.Spec.Kind != spec.CommandApp || !isOwnProgram(next.Spec.Command[0]) {
+	if next.Spec.Kind != spec.CommandApp || !supervisor.IsOwnProgram(next.Spec.Command[0]) {
 		return nil
 	}
 	tree, err := a.tree()

@@ -50,7 +50,7 @@ type Candidate interface {
 func (c Client) report(running bool) Report {
 	r := Report{Place: c.Place, Running: running, Timeout: c.Timeout}
 	if c.Health != nil {
-		r.Listener = Listener{Port: c.Health.Port, Answers: c.Health.serves(), Forward: c.Forward}
+		r.Listener = Listener{Port: c.Health.Port, Answers: c.Health.Serves(), Forward: c.Forward}
 	}
 	if c.Candidate != nil {
 		r.Standing = c.Candidate.Standing(running)

@@ -83,6 +83,8 @@ type message struct {
 
 // Guard is a command under a guard. One goroutine at a time may give it orders.
 type Guard struct {
+	Pid int // of the guard's process
+
 	orders     *gob.Encoder
 	permission permission
 	started    chan struct{}
@@ -127,7 +129,7 @@ func startGuard(s GuardSpec, lock *Lock, permitted permission) (*Guard, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, ours.Close())
 	}
-	p := &Guard{orders: gob.NewEncoder(ours), permission: permitted, started: make(chan struct{}), ended: make(chan Outcome, 1)}
+	p := &Guard{Pid: cmd.Process.Pid, orders: gob.NewEncoder(ours), permission: permitted, started: make(chan struct{}), ended: make(chan Outcome, 1)}
 	p.send(s)
 	go func() {
 		defer ours.Close()

@@ -64,7 +64,8 @@ type Health struct {
 	starts   int // that took too long
 }
 
-func (h *Health) serves() bool { return h.answers.Load() && (h.Greets == nil || h.greeted.Load()) }
+// Serves reports whether the command answers.
+func (h *Health) Serves() bool { return h.answers.Load() && (h.Greets == nil || h.greeted.Load()) }
 
 func (h *Health) awaitGreeting(ctx context.Context) {
 	for h.Greets != nil && !h.greeted.Load() && wait.For(ctx, pace) == nil {

@@ -226,7 +226,7 @@ func TestARecipeServesFromItsGreetingOn(t *testing.T) {
 		go h.awaitGreeting(t.Context())
 		for i, want := range []bool{false, true, true} { // it recovers, is ready, is full
 			time.Sleep(50 * time.Second)
-			if h.serves() != want {
+			if h.Serves() != want {
 				t.Errorf("step %d: want %t", i, want)
 			}
 		}

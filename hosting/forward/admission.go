@@ -39,7 +39,8 @@ var requestLine = lazyregexp.New(`^[A-Z]{3,10} /`)
 // Listing is a route with its callers. Those are nil if everybody may connect.
 type Listing struct {
 	Route
-	Callers *spec.Callers `json:"callers,omitempty"`
+	Callers  *spec.Callers `json:"callers,omitempty"`
+	InCopies bool          `json:"in_copies,omitempty"`
 }
 
 // endpoints spares the engine a question for each connection. Safe for concurrent use.

@@ -21,6 +21,8 @@ const Bytes = window + 4*frameBytes
 type Route struct {
 	Path string `json:"path"` // from the volume's root
 	Port int    `json:"port"`
+	// Trial asks for the copies of the definition's release, even if another is served.
+	Trial bool `json:"trial,omitempty"`
 }
 
 func (r Route) address() string { return spec.Service{Port: r.Port}.LocalAddress() }
@@ -37,6 +39,9 @@ type Options struct {
 	Problems  func([]string)                                                  // gets all at each change
 	Unreached func([]spec.Unreached)                                          // the same
 	Log       *slog.Logger
+
+	// Copies takes the place of Owner for an application in copies.
+	Copies func(ctx context.Context, path string) (Targets, error)
 
 	// Endpoints is compose.AllEndpoints. Locate turns a path on a mount into one in the volume.
 	Endpoints func(context.Context) ([]compose.Endpoint, error)

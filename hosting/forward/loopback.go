@@ -33,6 +33,7 @@ type Loopback interface {
 // Listener is a local port.
 type Listener interface {
 	Accept() (Conn, error)
+	Addr() net.Addr
 	Close() error
 }
 

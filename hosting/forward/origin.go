@@ -54,6 +54,9 @@ type listener struct {
 
 	callers atomic.Pointer[spec.Callers] // nil: everybody
 
+	inCopies atomic.Bool
+	balancer balancer
+
 	waiting  slots       // its own
 	watching atomic.Bool // watchReach runs
 
@@ -63,6 +66,7 @@ type listener struct {
 	looked  chan struct{} // closed when the question under way is answered; nil if there is none
 	warned  time.Time
 	refused time.Time // when a refusal was last logged
+	trial   string    // the address for probes, once it is open
 	missed  time.Time // when a connection last waited in vain; zero after one has arrived
 }
 
@@ -143,17 +147,17 @@ func (l *listener) lastOwner() honeyant.NodeID {
 }
 
 func (l *listener) try(ctx context.Context) (p path, err error) {
-	owner := l.lastOwner()
+	owner, inCopies := l.lastOwner(), l.inCopies.Load()
 	switch {
-	case owner == 0:
+	case owner == 0 && !inCopies:
 		return nil, errNoOwner
 	case !l.f.admit(l.Route):
 		return nil, errBusy
-	case owner == l.f.o.Self:
-		p, err = l.f.connect(ctx, l.Route)
+	case inCopies:
+		p, err = l.tryCopies(ctx)
 	default:
-		p, err = l.f.openAt(ctx, owner, l.Route)
-		if err != nil {
+		p, err = l.f.open(ctx, owner, l.Route)
+		if err != nil && owner != l.f.o.Self {
 			l.watchReach(owner)
 		}
 	}
@@ -163,8 +167,18 @@ func (l *listener) try(ctx context.Context) (p path, err error) {
 	return p, err
 }
 
+func (f *Forwarder) open(ctx context.Context, node honeyant.NodeID, r Route) (path, error) {
+	if node == f.o.Self {
+		return f.connect(ctx, r)
+	}
+	return f.openAt(ctx, node, r)
+}
+
 // look asks for the owner, once for all who wait. Without an answer, the last one stays.
 func (l *listener) look() <-chan struct{} {
+	if l.inCopies.Load() {
+		return l.lookForCopies()
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.looked != nil {

@@ -23,6 +23,10 @@ type offer struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	expiry *time.Timer
+
+	// Forwarder.mu guards these.
+	open     int // connections
+	draining bool
 }
 
 // Offer lets connections reach a route's port on this machine for d. If d is not positive, it ends
@@ -47,12 +51,38 @@ func (f *Forwarder) Offer(r Route, d time.Duration) {
 	}
 }
 
+// Drain refuses new connections to a route's port until its offer ends. It returns how many are left.
+func (f *Forwarder) Drain(_ context.Context, r Route) (open int, _ error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	o := f.offers[r]
+	if o == nil {
+		return 0, nil
+	}
+	o.draining = true
+	return o.open, nil
+}
+
+// accept counts a connection until leave is called. It returns nil if the route is not offered.
+func (f *Forwarder) accept(r Route) (o *offer, leave func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	o = f.offers[r]
+	if o == nil || o.ctx.Err() != nil || o.draining {
+		return nil, nil
+	}
+	o.open++
+	return o, func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		o.open--
+	}
+}
+
 // connect connects to the server on this machine.
 func (f *Forwarder) connect(ctx context.Context, r Route) (*server, error) {
-	f.mu.Lock()
-	o := f.offers[r]
-	f.mu.Unlock()
-	if o == nil || o.ctx.Err() != nil {
+	o, leave := f.accept(r)
+	if o == nil {
 		return nil, errNotHere
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectDeadline)
@@ -65,9 +95,10 @@ func (f *Forwarder) connect(ctx context.Context, r Route) (*server, error) {
 		f.setProblem("source", "Nobody can reach a service while this machine runs it: "+err.Error()+". "+SourceAdvice)
 	}
 	if err != nil {
+		leave()
 		return nil, err
 	}
-	return &server{conn, o.ctx}, nil
+	return &server{conn, o.ctx, leave}, nil
 }
 
 // serveLink answers a member. Its new link replaces the old one, which it has given up.
@@ -102,6 +133,7 @@ func (f *Forwarder) serveStream(s *stream, r Route) {
 			s.refuse(err)
 			return
 		}
+		defer server.leave()
 		_ = s.link.send(appendFrame(nil, kindOpened, s.id, nil)) // else the stream has ended too
 		s.carry(server.offered, server.conn)
 	})

@@ -29,7 +29,7 @@ func (l *listener) watchReach(owner honeyant.NodeID) {
 	l.f.work.Go(func() {
 		defer l.watching.Store(false)
 		defer l.f.setUnreached(l, nil)
-		for began := time.Now(); l.lastOwner() == owner; <-l.look() {
+		for began := time.Now(); l.lastOwner() == owner && !l.inCopies.Load(); <-l.look() {
 			d := l.f.dialTo(owner)
 			<-d.done
 			if d.err == nil {

@@ -76,10 +76,12 @@ func (f *Forwarder) setRoutes(ctx context.Context, routes []Listing) {
 	for _, r := range routes {
 		if known := f.listeners[r.Route]; known != nil {
 			known.callers.Store(r.Callers)
+			known.inCopies.Store(r.InCopies)
 			continue
 		}
 		l := &listener{Route: r.Route, f: f, waiting: make(slots, ownWaiting), closed: make(chan struct{})}
 		l.callers.Store(r.Callers)
+		l.inCopies.Store(r.InCopies)
 		l.ctx, l.cancel = context.WithCancel(ctx)
 		f.listeners[r.Route] = l
 		f.work.Go(l.run)
@@ -89,13 +91,15 @@ func (f *Forwarder) setRoutes(ctx context.Context, routes []Listing) {
 // Address returns where this machine forwards a route, or "" if no service has it.
 func (f *Forwarder) Address(r Route) (string, error) {
 	f.mu.Lock()
-	l := f.listeners[r]
+	l := f.listeners[Route{Path: r.Path, Port: r.Port}]
 	f.mu.Unlock()
 	switch {
 	case l == nil:
 		return "", nil
 	case !l.open.Load(): // another program may answer there
 		return "", honeyant.E("", honeyant.Unavailable, r.Path, fmt.Errorf("the daemon cannot listen at %s; see: honeyant status", r.address()))
+	case r.Trial:
+		return l.trialAddress()
 	}
 	return r.address(), nil
 }

@@ -13,11 +13,16 @@ import (
 type server struct {
 	conn    Conn
 	offered context.Context
+	leave   func() // ends its count
 }
 
-func (s *server) abort() { s.conn.Abort() }
+func (s *server) abort() {
+	s.conn.Abort()
+	s.leave()
+}
 
 func (s *server) carry(ctx context.Context, local Conn) {
+	defer s.leave()
 	abort := func() {
 		local.Abort()
 		s.conn.Abort()

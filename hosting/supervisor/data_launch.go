@@ -27,6 +27,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/database"
 	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/internal/host/proc"
 	"github.com/honeyant/honeyant/internal/shell"
 )
@@ -44,6 +45,9 @@ type launch struct {
 	Program string
 	Args    []string
 	LowPort bool
+	// View and Port are those of a copy.
+	View *isolation.View
+	Port int
 
 	files *manifest.Manifest // of a Compose application, unless it is read in place
 	lone  *compose.AppLine   // of one that has only a Dockerfile
@@ -63,10 +67,13 @@ func Launch(ctx context.Context, say func(string)) error {
 	if err := errors.Join(json.Unmarshal([]byte(os.Getenv(launchVariable)), &l), os.Unsetenv(launchVariable)); err != nil {
 		return errors.New("only honeyant service run starts this")
 	}
-	syscall.CloseOnExec(failover.PassedFD)
 	l.Call = api.NewClient(l.NodeDir).Call
 	l.Say = func(text string) { say(l.Dir + ": " + text) }
 	runtime.LockOSThread() // it gets the namespace, and only it survives the exec
+	if l.View != nil {
+		return l.runCopy(ctx)
+	}
+	syscall.CloseOnExec(failover.PassedFD)
 	err := l.run(ctx)
 	if ctx.Err() != nil {
 		return nil
@@ -107,6 +114,10 @@ func (l *launch) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return l.becomeCommand(ctx)
+}
+
+func (l *launch) becomeCommand(ctx context.Context) error {
 	if err := errors.Join(l.becomeUser(), unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(syscall.SIGKILL), 0, 0, 0), ctx.Err()); err != nil {
 		return err
 	}
@@ -177,6 +188,9 @@ func (s *Service) movedPaths(r *spec.DataRecord) []string {
 }
 
 func (l *launch) prepareCommand(ctx context.Context, root *os.Root) error {
+	if l.Release.Copies != 0 {
+		return l.enterColonyView(ctx)
+	}
 	r, err := l.update(ctx, l.begin)
 	if err != nil {
 		return err

@@ -49,7 +49,7 @@ func onDisk(path string) bool {
 			last = m
 		}
 	}
-	if !isLocalMount(last) {
+	if !last.IsLocal() {
 		return false
 	}
 	info, err := os.Stat(path)

@@ -22,6 +22,17 @@ func (l *launch) prepareRelease(ctx context.Context) error {
 	if l.Release == (spec.Release{}) {
 		return nil
 	}
+	if err := l.addEnvironment(ctx); err != nil {
+		return err
+	}
+	if err := l.install(ctx); err != nil {
+		return fmt.Errorf("cannot install release %d: %w", l.Release.Number, err)
+	}
+	l.Say(spec.StartLine(l.Release))
+	return nil
+}
+
+func (l *launch) addEnvironment(ctx context.Context) error {
 	env, err := isolation.Provide(ctx, registry.Client{Call: l.call}, l.Release)
 	if err != nil {
 		return err
@@ -32,10 +43,6 @@ func (l *launch) prepareRelease(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		l.UserEnv = append(l.UserEnv, name+"="+env[name])
 	}
-	if err := l.install(ctx); err != nil {
-		return fmt.Errorf("cannot install release %d: %w", l.Release.Number, err)
-	}
-	l.Say(spec.StartLine(l.Release))
 	return nil
 }
 

@@ -24,15 +24,6 @@ const (
 	followFor    = time.Minute
 )
 
-// elsewhere has the types of file systems that keep nothing on this machine, besides FUSE.
-var elsewhere = strings.Fields(`nfs nfs4 cifs smb3 ceph 9p virtiofs autofs proc sysfs devtmpfs devpts cgroup cgroup2 mqueue nsfs
-	debugfs tracefs securityfs selinuxfs configfs pstore bpf efivarfs fusectl binfmt_misc hugetlbfs rpc_pipefs nfsd fuse`)
-
-// isLocalMount reports whether a mount keeps its files on this machine.
-func isLocalMount(m proc.Mount) bool {
-	return !strings.HasPrefix(m.Type, "fuse.") && !slices.Contains(elsewhere, m.Type)
-}
-
 // markMounts watches the mounts of the calling thread, which must have a namespace of its own. It
 // returns the descriptors for watchWrites.
 func markMounts(skip func(point string) bool) (fds []int, _ error) {
@@ -46,7 +37,7 @@ func markMounts(skip func(point string) bool) (fds []int, _ error) {
 	}
 	visible := map[string]bool{"/": true} // after chroot, the table may lack it
 	for _, m := range all {
-		visible[m.Point] = isLocalMount(m)
+		visible[m.Point] = m.IsLocal()
 	}
 	for point, local := range visible {
 		if !local || skip(point) {

@@ -8,6 +8,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,12 +71,12 @@ var (
 // Run calls serve once the machine can run the service. It ends serve's context when the machine
 // must stop, and returns what serve does.
 func (s *Standby) Run(ctx context.Context, serve func(context.Context, *spec.Service) error) error {
-	if !s.Machine.Allowed() {
-		return honeyant.E("", honeyant.Permission, "", errors.New("this machine does not allow services. Run here: honeyant node allow services"))
-	}
-	def, version, err := s.load(ctx)
+	def, version, err := s.open(ctx)
 	if err != nil {
 		return err
+	}
+	if def.Release.InCopies() { // the next process is a runner for those
+		return ErrChanged
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -106,6 +107,9 @@ func (s *Standby) Run(ctx context.Context, serve func(context.Context, *spec.Ser
 // Next returns the newer definition for which Run has ended, or nil.
 func (s *Standby) Next() *spec.Service { return s.next.Load() }
 
+// NextRelease returns that of Next, or zero.
+func (s *Standby) NextRelease() spec.Release { return cmp.Or(s.Next(), &spec.Service{}).Release }
+
 func (s *Standby) noteNext(e registry.Entry) {
 	var next spec.Service
 	unread := json.Unmarshal(e.Value, &next)
@@ -114,8 +118,11 @@ func (s *Standby) noteNext(e registry.Entry) {
 	}
 }
 
-// load waits for the colony.
-func (s *Standby) load(ctx context.Context) (*spec.Service, uint64, error) {
+// open waits for the colony, and returns the definition.
+func (s *Standby) open(ctx context.Context) (*spec.Service, uint64, error) {
+	if !s.Machine.Allowed() {
+		return nil, 0, honeyant.E("", honeyant.Permission, "", errors.New("this machine does not allow services. Run here: honeyant node allow services"))
+	}
 	for first := true; ; first = false {
 		e, err := s.Registry.Get(ctx, spec.ServiceKey(s.Path))
 		switch {

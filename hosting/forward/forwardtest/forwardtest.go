@@ -21,14 +21,15 @@ const Buffer = 32 << 10
 type Loopback struct{ ports sync.Map }
 
 type port struct {
-	conns  chan forward.Conn
-	closed chan struct{}
-	close  func()
+	address string
+	conns   chan forward.Conn
+	closed  chan struct{}
+	close   func()
 }
 
 // Listen implements forward.Loopback.
 func (l *Loopback) Listen(address string) (forward.Listener, error) {
-	p := &port{conns: make(chan forward.Conn), closed: make(chan struct{})}
+	p := &port{address: address, conns: make(chan forward.Conn), closed: make(chan struct{})}
 	p.close = sync.OnceFunc(func() {
 		l.ports.Delete(address)
 		close(p.closed)
@@ -47,6 +48,8 @@ func (p *port) Accept() (forward.Conn, error) {
 		return nil, net.ErrClosed
 	}
 }
+
+func (p *port) Addr() net.Addr { return &net.UnixAddr{Name: p.address} }
 
 func (p *port) Close() error {
 	p.close()
