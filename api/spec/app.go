@@ -90,6 +90,9 @@ type LiveApp struct {
 	Service *Service // or nil
 }
 
+// HasOwner reports whether one machine alone runs the application, and may change its directory.
+func (l LiveApp) HasOwner() bool { return l.Service != nil && !l.Service.Release.InCopies() }
+
 // ListLiveApps returns the applications that have a definition, by name.
 func ListLiveApps(ctx context.Context, colony registry.Client) (map[string]LiveApp, error) {
 	sites, unread := registry.ListJSON[Site](ctx, colony, registry.Sites)

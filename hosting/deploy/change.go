@@ -84,6 +84,9 @@ func stage(ctx context.Context, a *Application, next *spec.ReleaseRecord, how co
 	if err := checkStoredProgram(a, next); err != nil {
 		return err
 	}
+	if err := cmp.Or(checkCopiesSpec(ctx, a, next), checkStoredDatabases(a, next)); err != nil {
+		return err
+	}
 	if err := expectFronts(ctx, a, next, how); err != nil {
 		return err
 	}
@@ -137,7 +140,7 @@ func (a *Application) prepareFiles(ctx context.Context, next *spec.ReleaseRecord
 		return err
 	}
 	a.Say("Preparing its files...")
-	if a.hasOwner() {
+	if a.Live.HasOwner() {
 		a.decoded.Forget()
 		return supervisor.PrepareFiles(ctx, a.Call, next.Named())
 	}
@@ -189,6 +192,7 @@ func (a *Application) conclude(ctx context.Context, r *spec.ReleaseRecord, gone 
 	for _, s := range gone {
 		a.Say("Removed the site " + s.Name + ".")
 	}
+	warnOfDatabases(ctx, a, r)
 	if err := a.prune(ctx, r); err != nil {
 		a.Changes.Warn("Old releases stay until the next deploy: " + err.Error())
 	}

@@ -138,6 +138,9 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err := a.findPort(ctx, next, r); err != nil {
 		return nil, err
 	}
+	if err := checkCopiesSpec(ctx, a, next); err != nil {
+		return nil, err
+	}
 	noticeRemembered(a, next, r)
 	return next, cmp.Or(a.checkDirectory(), checkEnv(next), a.checkMachines(ctx, &appSpec), a.checkDefinitions(ctx, &next.Spec), picker{a}.checkNamed(&appSpec, r))
 }
@@ -180,6 +183,7 @@ func (a *Application) checkMachines(ctx context.Context, appSpec *spec.AppSpec) 
 	if err := spec.HostingMachinesMethod.Query(ctx, a.Call, &machines); err != nil {
 		return err
 	}
+	noticeFewMachines(a, appSpec.Copies, machines)
 	lacking := spec.AllowedRoles{Sites: len(appSpec.Sites) > 0, Services: appSpec.HasBuild() || appSpec.Migration.Line != "" || hasService(appSpec.Kind) || len(appSpec.Workers) > 0}
 	for _, m := range machines {
 		lacking.Sites = lacking.Sites && !m.Report.Allowed.Sites

@@ -78,7 +78,7 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 	if next.Unchanged && !sameSpec(a.present(), next.Spec) {
 		forceRelease(next, "sites") // a name returns after `site rm`
 	}
-	if r.SharedTmp != nil {
+	if r.SharedTmp != nil || next.Spec.Copies != 0 && !slices.Equal(a.roles.Data, a.App.Roles.Data) {
 		forceRelease(next, "flags") // the programs must start again
 	}
 	if next.Unchanged && a.IsLive() && a.lacksRelease(tree) {

@@ -86,6 +86,12 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 			return nil, nil, err
 		}
 	}
+	if replacing {
+		replaced = v.Conflicts
+	}
+	if err := checkPlannedCopies(a, tree, next, expected, replaced); err != nil {
+		return nil, nil, err
+	}
 	a.Summary = a.summary(g, m, v, replacing)
 	for _, line := range a.Summary.Lines(r.DryRun) {
 		a.Say(line)
@@ -93,9 +99,6 @@ func (a *Application) plan(tree *release.Tree, before *manifest.Manifest, next *
 	tellOfUnsent(a, r)
 	if tree != nil {
 		picker{a}.tellOfExcludedData(tree, r)
-	}
-	if replacing {
-		replaced = v.Conflicts
 	}
 	m = a.settleData(m, before, v.Data, next.Spec.Kind)
 	if next.Spec.HasBuild() {

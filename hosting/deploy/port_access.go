@@ -37,7 +37,9 @@ func (p ports) choose(ctx context.Context, s *spec.AppSpec, r *source.Request) (
 		if err != nil {
 			return err
 		}
-		a.notice("The command must listen on the port in the variable PORT, which is %d. If the command uses a fixed port, add --port.", s.Port)
+		if s.Copies == 0 {
+			a.notice("The command must listen on the port in the variable PORT, which is %d. If the command uses a fixed port, add --port.", s.Port)
+		}
 	}
 	if !hasService(s.Kind) && (r.OpenPort != nil || len(r.AllowFrom) > 0) {
 		return refusal("--open-port and --allow-from are for a command or a Compose project")

@@ -56,6 +56,7 @@ type restoreOrder struct {
 // restore takes an order that only says where the data come from.
 func (a wayBack) restore(ctx context.Context, next *spec.ReleaseRecord, order restoreOrder, databases Databases) (out Outcome, _ error) {
 	earlierFiles := next.Files
+	a.settleCopies(ctx, next, cmp.Or(order.Files, spec.FilesSnapshot(a.App.Name, order.Undone)))
 	if err := a.keepDotEnv(ctx, next); err != nil {
 		return out, err
 	}

@@ -57,6 +57,7 @@ func (a *Application) Rollback(ctx context.Context, w RollbackTarget, how contro
 	}
 	wasRestore := slices.ContainsFunc(releases, func(r spec.ReleaseRecord) bool { return r.Number == undone && r.Restored })
 	if !w.Data || next.Spec.Kind == spec.StaticApp && !wasRestore { // only a restore saves static files
+		back.settleCopies(ctx, next, "")
 		back.warnOfKept(next.Files)
 		tellOfMigratedFiles(a, next)
 		if names := changedVariables(a.Current.Env, next.Env); len(names) > 0 {
@@ -118,6 +119,9 @@ func (a wayBack) returnTo(ctx context.Context, target *spec.ReleaseRecord) (*spe
 	next.Spec.Workers, next.Spec.Build = target.Spec.Workers, target.Spec.Build
 	next.Spec.Checks = target.Spec.Checks
 	next.Commit = target.Commit
+	if target.Spec.Copies == 0 || next.Spec.Copies == 0 { // only their number is no part of the code
+		next.Spec.Copies = target.Spec.Copies
+	}
 	if next.Spec.Kind == spec.ComposeApp { // its variables belong to the way in which they are passed on
 		returnLoose(a.Application, &next.Spec, target)
 	}

@@ -33,11 +33,13 @@ var (
 
 // mayBeUpload judges a path by its names alone.
 func mayBeUpload(name string) bool {
+	return !slices.Contains(codeEndings, path.Ext(strings.ToLower(name))) && !strings.HasPrefix(path.Base(name), ".") && !isScratch(name)
+}
+
+func isScratch(name string) bool {
 	name = strings.ToLower(name)
-	isScratch := func(part string) bool { return slices.Contains(scratchNames, part) }
-	ending := path.Ext(name)
-	return !slices.Contains(codeEndings, ending) && !slices.Contains(scratchEndings, ending) &&
-		!strings.HasPrefix(path.Base(name), ".") && !slices.ContainsFunc(strings.Split(name, "/"), isScratch)
+	isScratchName := func(part string) bool { return slices.Contains(scratchNames, part) }
+	return slices.Contains(scratchEndings, path.Ext(name)) || slices.ContainsFunc(strings.Split(name, "/"), isScratchName)
 }
 
 // checkUploads takes the files that a release would remove from the directory.
