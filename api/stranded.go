@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/honeyant/honeyant/api/availability"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/parse"
 )
 
@@ -37,6 +38,9 @@ func (s *Status) Stranded(leaving ...string) string {
 		if service.Node != "" && service.State != "silent" {
 			runners = append(runners, service.Node)
 		}
+		if service.Copies != nil {
+			runners = copyRunners(service.Copies)
+		}
 		if len(runners) > 0 && !slices.ContainsFunc(runners, stays) {
 			services = append(services, service.Path)
 		}
@@ -49,4 +53,14 @@ func (s *Status) Stranded(leaving ...string) string {
 		lines = append(lines, fmt.Sprintf("Without %s, no machine is left to run these services: %s.", who, parse.Clean(strings.Join(services, ", "))))
 	}
 	return strings.Join(lines, "\n")
+}
+
+// copyRunners returns the machines that run a copy of the live release, or could.
+func copyRunners(c *spec.Copies) (ids []string) {
+	for _, one := range c.Of(c.Live) {
+		if one.State != spec.CopyFailing && one.State != spec.CopySilent {
+			ids = append(ids, one.Node)
+		}
+	}
+	return ids
 }

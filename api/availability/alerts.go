@@ -23,6 +23,7 @@ const (
 	StandbyAlert     = "standby"
 	FaultAlert       = "fault"
 	SpareAlert       = "spare"
+	ServingAlert     = "serving" // with its application, which runs in copies
 	SettingsAlert    = "settings"
 	ShortageAlert    = "shortage"
 	WorkerAlert      = "worker" // as that of a job
@@ -31,7 +32,7 @@ const (
 )
 
 var kinds = []string{GatewayAlert, ForwardingAlert, SitesAlert, SiteAlert, CertificateAlert, NameAlert, DNSAlert, RunnerAlert, StandbyAlert,
-	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, FaultAlert, ShortageAlert, WorkerAlert, ShareAlert, DatabaseAlert}
+	SpareAlert, SettingsAlert, ChangeAlert, JobAlert, FaultAlert, ShortageAlert, WorkerAlert, ShareAlert, DatabaseAlert, ServingAlert}
 
 // IsAlert reports whether a finding's key is of one of those kinds.
 func IsAlert(key string) bool {

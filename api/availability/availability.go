@@ -52,8 +52,9 @@ type Definition struct {
 	Debut bool
 }
 
-// young allows for a leader whose clock is behind that of the last one.
-func (d *Definition) young() bool { return d.Age.Abs() < startTime }
+// Young reports whether it may not be in effect yet. It allows for a leader whose clock is behind
+// that of the last one.
+func (d *Definition) Young() bool { return d.Age.Abs() < startTime }
 
 // Machine is a member of the colony.
 type Machine struct {
@@ -64,6 +65,8 @@ type Machine struct {
 	Report   spec.Report
 	Uptime   time.Duration // of its daemon, if it was heard
 	Clock    time.Time     // its own, at that moment
+
+	FreeMemory int64 // 0 if it is not known
 
 	// The colony has stored these, so they are known while the gateway is not heard.
 	Added     []string // its own sites

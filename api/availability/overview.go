@@ -18,7 +18,7 @@ type AppOverview struct {
 	Sites    []string          `json:"sites,omitempty"`
 	Service  string            `json:"service,omitempty"` // its path
 	Address  string            `json:"address,omitempty"` // of that, on each machine
-	Machines []string          `json:"machines"`          // that of its service, or else its gateways
+	Machines []string          `json:"machines"`          // those of its service, or else its gateways
 	Releases []ReleaseOverview `json:"releases"`          // the newest first
 	Jobs     []spec.JobStatus  `json:"jobs,omitempty"`
 }

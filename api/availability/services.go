@@ -25,6 +25,8 @@ type Run struct {
 	Failed  map[string]string // why its last start on a machine has failed
 	Memory  int64             // that it needs
 	Free    map[string]int64  // the memory of those of Standby, as far as it is known
+
+	Copies *spec.Copies // nil unless it is an application in copies; see RunOfCopies
 }
 
 // Log returns the command that shows the log of a stored service.
@@ -43,9 +45,12 @@ type Service struct {
 	Spares    []string           // the stand-bys that are fit, and have shown that they can run it
 	Cramped   bool               // they may lack the memory
 	Unreached []UnmetRequirement // the machines that cannot connect to its owner
+	Tally     Tally              // of its copies, if it has any
 
-	runners []*Machine        // its owner and its stand-bys
-	marks   map[string]string // see Verdict
+	hasDatabase bool              // its application has one
+	steady      int               // the fit machines on which it runs
+	runners     []*Machine        // its owner and its stand-bys
+	marks       map[string]string // see Verdict
 }
 
 // UnmetRequirement is why a machine that allows services cannot run one.
@@ -57,12 +62,14 @@ type UnmetRequirement struct {
 func (c *Colony) services() (all []Service) {
 	for _, run := range c.Services {
 		s := Service{Run: run}
+		s.hasDatabase = slices.ContainsFunc(c.Apps, func(a App) bool { return a.Service == s.Name && a.Database != "" })
 		c.addReports(&s)
+		if s.Copies != nil {
+			c.tally(&s)
+		}
 		s.State = c.stateOf(&s)
-		for _, m := range c.Machines {
-			if s.cutOff(&m) && m.ID == s.Owner && s.State == Served {
-				s.State = Unknown
-			}
+		if s.State == Served && c.isCutOff(&s) {
+			s.State = Unknown
 		}
 		if s.State == Served {
 			c.addUnreached(&s)
@@ -80,6 +87,12 @@ func (c *Colony) services() (all []Service) {
 // cutOff reports whether connections may not arrive at a machine.
 func (s *Service) cutOff(m *Machine) bool { return s.Unit != "" && len(m.Report.Forwarding) > 0 }
 
+// isCutOff reports whether that holds for all machines on which a service runs.
+func (c *Colony) isCutOff(s *Service) bool {
+	hosts := slices.DeleteFunc(slices.Clone(c.Machines), func(m Machine) bool { return !s.runsOn(m.ID) })
+	return len(hosts) > 0 && !slices.ContainsFunc(hosts, func(m Machine) bool { return !s.cutOff(&m) })
+}
+
 func (c *Colony) addReports(s *Service) {
 	for i := range c.Machines {
 		m := &c.Machines[i]
@@ -93,7 +106,7 @@ func (c *Colony) addReports(s *Service) {
 			if len(r.Doubts) > 0 && slices.Contains(s.Standby, m.ID) {
 				s.Doubted = append(s.Doubted, UnmetRequirement{m, r.Doubts})
 			}
-			if len(r.Faults) > 0 && m.ID == s.Owner && s.Running { // a stop ends its parts
+			if len(r.Faults) > 0 && s.runsOn(m.ID) && s.Running { // a stop ends its parts
 				s.Faults = append(s.Faults, UnmetRequirement{m, r.Faults})
 			}
 			if len(r.LocalData) > 0 {
@@ -108,8 +121,8 @@ func (c *Colony) addUnreached(s *Service) {
 	for i := range c.Machines {
 		m := &c.Machines[i]
 		for _, u := range m.Report.Unreached {
-			if u.Path == s.Name && u.Owner == s.Owner {
-				s.Unreached = append(s.Unreached, UnmetRequirement{m, []spec.Problem{{Text: u.Cause}}})
+			if u.Path == s.Name && s.runsOn(u.Owner) {
+				s.Unreached = append(s.Unreached, UnmetRequirement{m, []spec.Problem{{Text: "it cannot connect to " + u.Owner + ": " + u.Cause}}})
 			}
 		}
 	}
@@ -120,8 +133,7 @@ func (c *Colony) stateOf(s *Service) State {
 	var unsure bool
 	for i := range c.Machines {
 		m := &c.Machines[i]
-		lacks := slices.ContainsFunc(s.Lacking, func(l UnmetRequirement) bool { return l.Machine == m })
-		if m.Up && !lacks && (m.ID == s.Owner || s.Unit != "" && m.Report.Allowed.Services) {
+		if m.Up && !s.Lacks(m) && (m.ID == s.Owner || s.Unit != "" && m.Report.Allowed.Services) {
 			possible, unsure = true, unsure || m.Unsure()
 		}
 	}
@@ -130,7 +142,7 @@ func (c *Colony) stateOf(s *Service) State {
 		return Down
 	case s.Running:
 		return Served
-	case s.Present, len(s.Standby) > 0, possible && s.Unit != "" && s.young():
+	case s.Present, len(s.Standby)+s.Tally.Coming > 0, possible && s.Unit != "" && s.Young():
 		return Starting
 	case unsure, !c.Settled && (possible || s.Unit == ""):
 		return Unknown

@@ -166,7 +166,7 @@ func (e *expectation) assess(heard reports) Site {
 		}
 	}
 	s.follow(answers)
-	s.sumUp(e.young())
+	s.sumUp(e.Young())
 	return s
 }
 

@@ -41,7 +41,7 @@ func (r *Run) LacksMemory(machine string) bool {
 // mark adds what the leader knows of the machine itself.
 func (s *Service) mark(m *Machine) string {
 	switch {
-	case slices.ContainsFunc(s.Doubted, func(l UnmetRequirement) bool { return l.Machine == m }):
+	case names(s.Doubted, m):
 		return Failed
 	case !m.Fit, s.cutOff(m):
 		return Unfit
@@ -54,7 +54,7 @@ func (c *Colony) addRunners(s *Service) {
 	for i := range c.Machines {
 		m := &c.Machines[i]
 		standsBy := slices.Contains(s.Standby, m.ID)
-		if standsBy || m.ID == s.Owner {
+		if standsBy || s.runsOn(m.ID) {
 			s.runners = append(s.runners, m)
 		}
 		if mark := s.mark(m); standsBy && mark != "" {
@@ -65,25 +65,24 @@ func (c *Colony) addRunners(s *Service) {
 
 // countSpares works out how many machines a service that is served can lose.
 func (c *Colony) countSpares(s *Service) {
-	ownerFit := false
 	for i := range c.Machines {
 		m := &c.Machines[i]
 		switch mark := s.mark(m); {
-		case m.ID == s.Owner:
-			ownerFit = m.Fit && !s.cutOff(m)
+		case s.runsOn(m.ID):
+			if m.Fit && !s.cutOff(m) && !names(s.Tally.Exiting, m) {
+				s.steady++
+			}
 		case !slices.Contains(s.Standby, m.ID), slices.Contains(s.Untried, m.ID):
 		case mark == "", mark == NoMemory: // fits judges the memory
 			s.Spares = append(s.Spares, m.ID)
 		}
 	}
-	most := len(s.Spares)
-	if !ownerFit {
-		most--
-	}
+	most := s.steady + len(s.Spares) - 1
 	if s.Flawed || len(s.LocalData)+len(s.Faults) > 0 {
 		return
 	}
-	for s.CanLose < most && c.fits(s, s.CanLose) {
+	s.CanLose = max(0, s.steady-1) // a copy that serves has its memory already
+	for more := 0; s.CanLose < most && c.fits(s, more); more++ {
 		s.CanLose++
 	}
 	s.Cramped = most > 0 && s.CanLose == 0
@@ -115,16 +114,17 @@ func (c *Colony) rivals(s *Service, more int) (total, smallest int64) {
 	smallest = math.MaxInt64
 	loads := make([]int64, len(c.Machines))
 	for _, other := range c.Services {
-		at := slices.IndexFunc(c.Machines, func(m Machine) bool { return m.ID == other.Owner })
-		switch {
-		case other.Name == s.Name, other.Memory == 0, at < 0, other.Owner != s.Owner && more == 0:
-			continue
-		case other.Owner == s.Owner:
-			total += other.Memory
-		default:
-			loads[at] += other.Memory
+		for at := range c.Machines {
+			switch id := c.Machines[at].ID; {
+			case other.Name == s.Name, other.Memory == 0, !other.movesFrom(id), !s.runsOn(id) && more == 0:
+				continue
+			case s.runsOn(id):
+				total += other.Memory
+			default:
+				loads[at] += other.Memory
+			}
+			smallest = min(smallest, other.Memory)
 		}
-		smallest = min(smallest, other.Memory)
 	}
 	slices.Sort(loads)
 	total += sum(loads[len(loads)-more:])

@@ -22,6 +22,10 @@ type Verdict struct {
 
 	// Marks says why stand-bys of a service do not count, by their names.
 	Marks map[string]string `json:"standby_marks,omitempty"`
+
+	Copies *CopySummary `json:"copies,omitempty"`
+	// KeepsServing means that it survives, and nothing of it has to start elsewhere for that.
+	KeepsServing bool `json:"keeps_serving,omitempty"`
 }
 
 // Unjudged stands in for the verdict of a leader that does not answer.
@@ -94,13 +98,20 @@ func (p part) verdict() *Verdict {
 func (s *Service) Verdict(files Files) *Verdict {
 	v := weakest(s.part("the service"), files.part()).verdict()
 	v.Marks = s.marks
+	s.addCopies(v, s.hasDatabase)
 	return v
 }
 
 // OfApp judges an application by its sites, its service, its database and its files.
 func (a *Assessment) OfApp(app App, files Files) *Verdict {
+	v := a.weakestOf(app, files).verdict()
+	a.Service(app.Service).addCopies(v, app.Database != "")
+	return v
+}
+
+func (a *Assessment) weakestOf(app App, files Files) part {
 	if a.LacksServer(&app) {
-		return part{state: Down, why: "the server of its database was removed", do: app.AddServer()}.verdict()
+		return part{state: Down, why: "the server of its database was removed", do: app.AddServer()}
 	}
 	var parts []part
 	var callers []*Machine // from which the next part is reached: first the gateways
@@ -128,7 +139,7 @@ func (a *Assessment) OfApp(app App, files Files) *Verdict {
 	if a.damaged {
 		parts = append(parts, part{state: Served, why: "a definition cannot be read"})
 	}
-	return weakest(append(parts, files.part())...).verdict()
+	return weakest(append(parts, files.part())...)
 }
 
 // Service returns the service with a path. One that the colony does not have is Unknown.
@@ -164,6 +175,9 @@ func (s *Site) part() part {
 
 // part calls the service by a name such as "its database".
 func (s *Service) part(name string) part {
+	if s.Copies != nil {
+		return s.copiesPart()
+	}
 	p := part{state: s.State, canLose: s.CanLose}
 	switch {
 	case s.State == Down:
@@ -198,7 +212,7 @@ func (s *Service) partFor(name string, callers []*Machine) part {
 	parts := []part{s.part(name)}
 	for _, m := range callers {
 		switch {
-		case slices.ContainsFunc(s.Unreached, func(l UnmetRequirement) bool { return l.Machine == m }):
+		case names(s.Unreached, m):
 			parts = append(parts, part{state: Served, why: fmt.Sprintf("%s is cut off from %s", m, name)})
 		case s.cutOff(m):
 			parts = append(parts, part{state: Served, why: fmt.Sprintf("%s may not forward connections to %s", m, name)})

@@ -33,7 +33,7 @@ type listedApp struct {
 	State     string              `json:"state"`
 	Release   int                 `json:"release,omitempty"` // the live one
 	Sites     []string            `json:"sites"`
-	Machines  []string            `json:"machines"` // that of its service, or else its gateways
+	Machines  []string            `json:"machines"` // those of its service, or else its gateways
 	Database  string              `json:"database,omitempty"`
 	Loose     []string            `json:"loose,omitempty"`      // see spec.LooseFlags
 	Open      []string            `json:"open,omitempty"`       // see spec.Service.AccessFlags
@@ -42,12 +42,15 @@ type listedApp struct {
 	Jobs      []spec.ListedJob    `json:"jobs,omitempty"`
 	Workers   []spec.WorkerStatus `json:"workers,omitempty"` // of the live release
 
-	Verdict *availability.Verdict `json:"verdict,omitempty"` // of one that is live
+	Copies  *availability.CopySummary `json:"copies,omitempty"`
+	Verdict *availability.Verdict     `json:"verdict,omitempty"` // of one that is live
 	// Stuck is why the colony cannot finish its removal for now.
 	Stuck  string                 `json:"stuck,omitempty"`
 	Faults []deploy.UnableMachine `json:"faults,omitempty"`
 	// Migration is one that is under way, or has failed.
 	Migration *spec.MigrationReport `json:"migration,omitempty"`
+
+	copies *spec.Copies
 }
 
 type listedRelease struct {
@@ -83,6 +86,7 @@ func appList(o *options) *cobra.Command {
 				showApps(all, plain)
 				for _, l := range all {
 					showOpen(&l)
+					showCopies(os.Stdout, l.Name, l.copies, false)
 					showDenial(os.Stdout, l.Name, l.Verdict)
 					showFaults(os.Stdout, l.Name, l.Faults)
 					showReplaced(os.Stdout, &l)
@@ -197,6 +201,12 @@ func describeApp(a spec.App, releases []spec.ReleaseRecord, sites []storedSite, 
 	if s := v.Service(dir); s.Definition != nil && s.Definition.Release.App == a.Name {
 		l.Release, l.State, l.Machines = s.Definition.Release.Number, s.State, strings.Fields(s.Name)
 		l.Faults, l.Open = s.Faults, s.Definition.AccessFlags(v.Mount)
+		l.copies, l.Copies = s.Copies, availability.SumUpCopies(s.Copies)
+	}
+	if l.Copies != nil {
+		l.Machines = l.Copies.Serving
+		// The gateways go on serving while they load the sites of the next release.
+		served = served || l.copies.Served != l.copies.Live
 	}
 	l.Verdict = v.Status.Applications.Verdicts[a.Name]
 	down := l.Verdict != nil && l.Verdict.State == availability.Down
@@ -245,7 +255,7 @@ func showApps(all []listedApp, plain []deploy.ListedService) {
 		if l.Release != 0 {
 			number = fmt.Sprint(l.Release)
 		}
-		rows = append(rows, []string{l.Name, string(l.Kind), number, l.State, strings.Join(l.Machines, ", "), strings.Join(l.Sites, ", ")})
+		rows = append(rows, []string{l.Name, string(l.Kind), number, withCopies(l.State, l.Copies), strings.Join(l.Machines, ", "), strings.Join(l.Sites, ", ")})
 		for _, w := range l.Workers {
 			rows = append(rows, []string{l.Name + "/" + w.Name, "worker", number, string(w.State), w.Machine, ""})
 		}
@@ -285,6 +295,7 @@ func showApp(l *listedApp) {
 		}
 	}
 	if l.Release != 0 {
+		showCopies(os.Stdout, l.Name, l.copies, true)
 		showVerdict(os.Stdout, l.Verdict)
 		showFaults(os.Stdout, l.Name, l.Faults)
 	}

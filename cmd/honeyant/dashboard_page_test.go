@@ -77,6 +77,7 @@ func troubledColony(tail string) map[string]any {
 		api.ServiceStatus{Path: "/apps/shop", State: "running", Name: "web", Standby: []string{"mail"}})
 	s.Sites, s.Availability.Sites.Total = sampleSites(tail), 7
 	s.Applications = sampleApps(tail)
+	s.Services = append(s.Services, sampleCopies(&s.Applications, tail))
 	s.Losses, s.Lost = 41, []api.LostWrite{{Path: "/photos/2026/beach.jpg" + tail, At: now, Bytes: 3 << 20, Reason: "no store had room"}}
 	s.Drill = &api.DrillStatus{State: api.VerifyFailed, At: now, Next: now.AddDate(0, 0, 1)}
 	s.Backup.Warning = "The last attempt failed: no room on db" + tail
@@ -187,16 +188,17 @@ func TestAllThatTheColonyHasInABrowser(t *testing.T) {
 		"nothing waits to be stored /photos/2026/beach.jpg 3.0 MiB lost", "The last attempt failed: no room on db The restore drill failed on", " UTC. Bucket archive", "new backup: honeyant backup nowCopy")
 	shows("Applications wiki down wiki.example.org, 127.0.0.7:13000 Compose · on no machine It is down, because its database does not work. Releases 1", "shop runs shop.example.org, 127.0.0.7:18080 command · on web · standing by: mail",
 		"14 files changed 11", "set MAIL_HOST live 9", "Jobs report missed CRON_TZ=Europe/Berlin 30 6 * * mon last", "cron running @hourly since", "and 2 others: honeyant app ls")
+	shows("api runs 127.0.0.7:18000 command · 2 of 3 copies serve on web, mail; keeps exiting on db; release 8 is on trial on web It survives", "has to move. Releases", "5 files changed live")
 	tab.Await(`getComputedStyle(document.querySelector(".finding.critical p")).color === getComputedStyle(document.body).color`)
 	tab.Await(`!/shop/.test($("sites").innerText + $("services").innerText)`) // its card has both
 	const green = `[...document.querySelectorAll("#applications .state.ok, #services .state.ok")].map((e) => e.previousSibling.innerText).join()`
-	if got := tab.Eval(green); got != "blog,/app" {
+	if got := tab.Eval(green); got != "blog,api,/app" {
 		t.Errorf("these are shown as safe: %v", got)
 	}
 	fits("troubled")
 	set(troubledColony(tail))
 	tab.Go(server.URL + "/?token=SECRET")
-	for _, before := range []string{"shop.example.org", "/db", "web, db", "anna", "beach.jpg", "no room on db", "14 files changed", "command · on web"} {
+	for _, before := range []string{"shop.example.org", "/db", "web, db", "anna", "beach.jpg", "no room on db", "14 files changed", "command · on web", "serve on web, mail"} {
 		shows(before + `<img src=x onerror="document.title='owned'">\u202e\nWWW`)
 	}
 	tab.Await(`!document.querySelector("img")`)

@@ -88,11 +88,15 @@ func showServiceTable(w io.Writer, all []deploy.ListedService) {
 			user = s.Definition.UserName()
 		}
 		row := []string{s.Path, serviceState(&s.ServiceStatus), cmp.Or(s.Name, "none"), cmp.Or(standbyText(&s.ServiceStatus), command.Paint(w, command.Bad, "none")), cmp.Or(s.Address, "-"), user, what}
+		if s.Copies != nil {
+			copy(row[1:], copiesCells(&s.ServiceStatus))
+		}
 		rows = append(rows, row[:len(header)])
 	}
 	command.PrintWideTable(w, header, rows, "runs")
 	showOpenings(w, all)
 	for _, s := range all {
+		showCopies(w, s.Path, s.Copies, false)
 		showDenial(w, s.Path, s.Verdict)
 		showProblems(w, &s.ServiceStatus)
 		showFailures(w, &s.ServiceStatus)
@@ -189,6 +193,10 @@ const statusServices = 10
 
 func showServiceLines(w io.Writer, all []api.ServiceStatus) {
 	for _, s := range all[:min(len(all), statusServices)] {
+		if c := availability.SumUpCopies(s.Copies); c != nil {
+			console.Line(w, "service", "%s: %s", s.Path, c.Text)
+			continue
+		}
 		where := ""
 		if s.Name != "" {
 			where = " on " + s.Name

@@ -56,6 +56,7 @@ type siteState struct {
 	ServedBy []string                   `json:"served_by"`
 	Gateways []availability.SiteGateway `json:"gateways"`
 	DNS      availability.Pointing      `json:"dns,omitzero"`
+	Copies   *availability.CopySummary  `json:"copies,omitempty"` // of its application; only in `site ls`
 }
 
 func stateOf(site spec.Site, version uint64, gateways []spec.Machine) siteState {
@@ -92,6 +93,7 @@ func siteList(o *options) *cobra.Command {
 			for _, s := range all {
 				states = append(states, stateOf(s.Site, s.entry.Version, gateways))
 			}
+			b.addCopies(cmd.Context(), states)
 			if o.json {
 				return command.PrintJSON(os.Stdout, states)
 			}
@@ -110,7 +112,7 @@ func (b siteClient) showSites(states []siteState, gateways []spec.Machine) {
 	}
 	var rows [][]string
 	for _, s := range states {
-		rows = append(rows, []string{s.Name, b.flags(s.Site), s.gatewaysCell(), pointingCell(s.DNS), s.certificateCell()})
+		rows = append(rows, []string{s.Name, withCopies(b.flags(s.Site), s.Copies), s.gatewaysCell(), pointingCell(s.DNS), s.certificateCell()})
 	}
 	command.PrintWideTable(os.Stdout, []string{"site", "serves", "gateways", "dns", "certificate"}, rows, "serves")
 	if len(gateways) == 0 {

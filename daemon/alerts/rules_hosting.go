@@ -49,6 +49,9 @@ func (s *Snapshot) hosting() *availability.Colony {
 			continue
 		}
 		to.Heard, to.Report, to.Uptime, to.Clock = true, spec.Report{}, f.Uptime, cmp.Or(f.Clock, s.Now)
+		if f.Memory > 0 {
+			to.FreeMemory = max(1, f.Memory-f.MemoryUsed)
+		}
 		if f.Hosting != nil {
 			to.Report = *f.Hosting
 		}
@@ -84,6 +87,7 @@ func (v *hostingView) judge(standing []string) {
 	v.dnsProvider()
 	v.shortages()
 	v.runners()
+	v.servingCopies()
 	v.faults()
 	v.spares()
 	v.databaseShares()
@@ -115,6 +119,8 @@ func (v *hostingView) unfound(key string) {
 		drop = !v.hasWorker(name)
 	case kind == availability.DatabaseAlert:
 		drop = !slices.ContainsFunc(v.colony.Apps, func(a availability.App) bool { return a.Name == name })
+	case kind == availability.ServingAlert:
+		keep, drop = v.servingUnfound(name)
 	case kind == availability.ShareAlert:
 		keep = v.shareUnfound()
 	case kind == availability.DNSAlert:

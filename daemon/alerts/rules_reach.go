@@ -36,8 +36,8 @@ func (v *hostingView) unreachedFrom(m *availability.Machine) (texts []string) {
 	for _, s := range v.served.Services {
 		for _, l := range s.Unreached {
 			if l.Machine == m {
-				texts = append(texts, fmt.Sprintf("Its applications do not reach the service in %s, because it cannot connect to %s: %s. "+
-					"Check the firewalls and the route between the two.", s.Name, s.Owner, l.Problems[0].Text))
+				texts = append(texts, fmt.Sprintf("Its applications do not reach the service in %s, because %s. "+
+					"Check the firewalls and the route between the two.", s.Name, l.Problems[0].Text))
 			}
 		}
 	}

@@ -18,6 +18,9 @@ func (v *hostingView) runners() {
 	for i := range v.served.Services {
 		s := &v.served.Services[i]
 		switch {
+		case s.Copies != nil && (!s.Present || s.Troubled):
+			stopped = append(stopped, v.noCopy(s))
+		case s.Copies != nil: // see servingCopies
 		case !s.Present && !s.Troubled:
 			stopped = append(stopped, v.noRunner(s))
 		case !s.Present, len(v.colony.Machines) < 2:
@@ -97,8 +100,7 @@ func (v *hostingView) obstacles(s *availability.Service) (cause, do string) {
 		m := &v.colony.Machines[i]
 		meant := s.Unit != "" && m.Report.Allowed.Services
 		switch {
-		case m.ID == s.Owner && s.Present, slices.Contains(s.Standby, m.ID):
-		case slices.ContainsFunc(s.Lacking, func(l availability.UnmetRequirement) bool { return l.Machine.ID == m.ID }):
+		case m.ID == s.Owner && s.Present, slices.Contains(s.Standby, m.ID), hasCopy(s, m), s.Lacks(m):
 		case !m.Up && (meant || m.ID == s.Owner):
 			down = append(down, m.String())
 		case meant:
@@ -151,7 +153,10 @@ func (v *hostingView) serviceUnfound(kind, path string) (keep, drop bool) {
 	}
 	s := &v.served.Services[i]
 	if kind == availability.RunnerAlert || kind == availability.FaultAlert {
-		return s.State == availability.Starting, s.State != availability.Served
+		return s.State == availability.Starting || kind == availability.FaultAlert && s.Tally.Changing, s.State != availability.Served
+	}
+	if s.Copies != nil { // the alert is from before it had copies
+		return false, true
 	}
 	if kind == availability.SpareAlert {
 		return s.State == availability.Starting || s.State == availability.Unknown, s.CanLose == 0

@@ -25,7 +25,7 @@ func (v *hostingView) spares() {
 		case len(s.LocalData) > 0:
 			f.Title = "The service in " + path + " may have data outside the colony."
 			f.Cause, f.Do = quote(s.LocalData)
-		case s.State != availability.Served:
+		case s.State != availability.Served, s.Copies != nil: // see servingCopies
 		case s.Cramped:
 			f.Title = "The service in " + path + " may not fit on another machine."
 			f.Cause, f.Do = v.memoryOf(s)
@@ -56,7 +56,7 @@ func (v *hostingView) memoryOf(s *availability.Service) (cause, do string) {
 		}
 	}
 	for _, other := range v.colony.Services {
-		if other.Owner == s.Owner && other.Name != s.Name {
+		if other.Name != s.Name && s.SharesMachine(&other) {
 			others += other.Memory
 		}
 	}

@@ -141,7 +141,9 @@ func describeApp(p *picture, app availability.App, v *availability.Verdict) avai
 		return a
 	}
 	a.Service, a.Address = live.Service.Path, live.Service.LocalAddress()
-	if i := slices.IndexFunc(p.services, func(s api.ServiceStatus) bool { return s.Path == a.Service && s.Name != "" }); i >= 0 {
+	if v.Copies != nil {
+		a.Machines = v.Copies.Serving
+	} else if i := slices.IndexFunc(p.services, func(s api.ServiceStatus) bool { return s.Path == a.Service && s.Name != "" }); i >= 0 {
 		a.Machines = append(a.Machines, p.services[i].Name)
 	}
 	return a

@@ -109,6 +109,9 @@ func (hs *hostingSource) addAbandoned(ctx context.Context, p *picture) error {
 func addRuns(p *picture) {
 	c := &p.now.Hosting
 	for _, s := range p.services {
+		if s.Copies != nil { // it counts only if its definition agrees
+			continue
+		}
 		run := availability.Run{Definition: availability.Definition{Name: s.Path}, Owner: s.Node, Running: s.State == failover.Running}
 		run.Present = run.Running || s.State == failover.Starting || s.State == failover.Stopping
 		for _, one := range s.Problems {
@@ -123,6 +126,18 @@ func addRuns(p *picture) {
 			c.Services[i] = run
 		}
 	}
+}
+
+// addCopies adds the run of an application in copies, in place of what its last owner has left.
+func addCopies(p *picture, def *spec.Service) {
+	at := slices.IndexFunc(p.services, func(s api.ServiceStatus) bool { return s.Path == def.Path && s.Copies != nil })
+	if at < 0 { // no machine reports on it
+		at = len(p.services)
+		p.services = append(p.services, api.ServiceStatus{Path: def.Path, State: failover.Ended, Standby: []string{}, Copies: &spec.Copies{Live: def.Release}})
+	}
+	c, run := &p.now.Hosting, availability.RunOfCopies(p.services[at].Copies)
+	run.Name = def.Path
+	c.Services = append(slices.DeleteFunc(c.Services, func(r availability.Run) bool { return r.Name == def.Path }), run)
 }
 
 // addStandby turns the machines' names into IDs.
@@ -164,6 +179,9 @@ func (hs *hostingSource) addStored(ctx context.Context, p *picture) error {
 		return err
 	}
 	err = eachStored(ctx, hs.store, c, registry.Services, func(e registry.Entry, service spec.Service) {
+		if service.Release.InCopies() {
+			addCopies(p, &service)
+		}
 		i := indexOfRun(c, service.Path)
 		if i < 0 {
 			i = len(c.Services)
@@ -233,7 +251,8 @@ func showHosted(ctx context.Context, s *api.Status, p *picture) {
 	s.Sites, s.Availability = p.served.Sites[:min(len(p.served.Sites), shownSites)], p.spare.Hosted
 	for i := range s.Services {
 		one := &s.Services[i]
-		if judged := p.served.Service(one.Path); judged.Owner == one.Node { // else it is a replaced directory
+		judged := p.served.Service(one.Path)
+		if judged.Copies == one.Copies && (one.Copies != nil || judged.Owner == one.Node) { // else it is a replaced directory
 			one.Verdict = judged.Verdict(p.files())
 		}
 	}

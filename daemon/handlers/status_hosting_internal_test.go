@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/availability"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/daemon/alerts"
 	"github.com/honeyant/honeyant/meta/acl"
 )
 
@@ -31,5 +33,26 @@ func TestAnOrdinaryUserLearnsOnlyThatASiteIsDown(t *testing.T) {
 	if err != nil || strings.Contains(string(text), "private") || !strings.Contains(string(text), "example.org is down") ||
 		!strings.HasSuffix(s.Headline, "But 1 site and 1 service are down.") {
 		t.Errorf("%s, %v", text, err)
+	}
+}
+
+func TestCopiesAreJudgedInPlaceOfWhatAnOwnerHasLeft(t *testing.T) {
+	def := spec.Service{Path: "/apps/shop", Release: spec.Release{App: "shop", Number: 2, Copies: 2}}
+	copies := &spec.Copies{Live: def.Release, Served: def.Release, All: []spec.Copy{
+		{Node: "n1", Machine: "ada", Release: def.Release, State: spec.CopyServing}, {Node: "n2", Machine: "bob", Release: def.Release, State: spec.CopyServing}}}
+	left := api.ServiceStatus{Path: def.Path, State: "silent", Node: "n1"}
+	for want, board := range map[string][]api.ServiceStatus{
+		"2 copies serve on ada, bob": {left, {Path: def.Path, State: "running", Node: "n1", Standby: []string{"bob"}, Copies: copies}},
+		"no copy serves":             {left},
+	} {
+		p := &picture{services: board, m: &honeyant.Map{}, now: &alerts.Snapshot{}}
+		addRuns(p)
+		addCopies(p, &def)
+		p.served = p.now.Hosting.Assess()
+		s := api.Status{Services: p.services}
+		showHosted(t.Context(), &s, p)
+		if v := s.Services[1].Verdict; len(p.served.Services) != 1 || s.Services[0].Verdict != nil || v == nil || v.Copies.Text != want {
+			t.Errorf("%+v, want %q", s.Services, want)
+		}
 	}
 }

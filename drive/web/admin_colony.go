@@ -52,5 +52,8 @@ func handOver(c *adminCall, a handOverAct) (any, error) {
 	if i < 0 {
 		return nil, refuse(http.StatusConflict, "the service has moved or ended meanwhile; look at it again")
 	}
+	if all[i].Copies != nil {
+		return nil, refuse(http.StatusConflict, "that application runs in copies, so it has no single machine to leave")
+	}
 	return nil, api.ServiceHandOverMethod.Call(c.ctx, c.colony.Registry.Call, api.HandOverRequest{Dir: honeyant.Ino(all[i].Inode), Epoch: a.Epoch, To: a.To}, nil)
 }

@@ -75,7 +75,7 @@ func (v *ServiceOverview) AskVerdicts(ctx context.Context, call controller.Call)
 // VerdictOf returns nil if the leader has not judged that run of the service.
 func (v *ServiceOverview) VerdictOf(s *api.ServiceStatus) *availability.Verdict {
 	for _, judged := range v.Status.Services {
-		if v.Mount+judged.Path == s.Path && judged.Node == s.Node {
+		if v.Mount+judged.Path == s.Path && (judged.Copies != nil) == (s.Copies != nil) && (s.Copies != nil || judged.Node == s.Node) {
 			return judged.Verdict
 		}
 	}
@@ -136,13 +136,17 @@ func (v *ServiceOverview) All() []ListedService {
 // Service describes the directory at a path from the volume's root.
 func (v *ServiceOverview) Service(path string) ListedService {
 	s := ListedService{ServiceStatus: api.ServiceStatus{Path: v.Mount + path, State: Stopped, Standby: []string{}}}
+	i := slices.IndexFunc(v.Defined, func(def spec.Service) bool { return def.Path == path })
+	if i >= 0 && v.Defined[i].Release.InCopies() {
+		s.Copies = &spec.Copies{Live: v.Defined[i].Release} // unless the board knows more
+	}
 	for _, found := range v.board {
-		if found.Path == s.Path && len(s.Standby) == 0 && (s.Node == "" || s.State == "silent") {
+		otherKind := i >= 0 && (found.Copies != nil) != v.Defined[i].Release.InCopies()
+		if found.Path == s.Path && !otherKind && len(s.Standby) == 0 && (s.Node == "" || s.State == "silent") {
 			s.ServiceStatus = found
 		}
 	}
 	s.Verdict = v.VerdictOf(&s.ServiceStatus)
-	i := slices.IndexFunc(v.Defined, func(def spec.Service) bool { return def.Path == path })
 	if i < 0 {
 		return s
 	}
@@ -154,7 +158,7 @@ func (v *ServiceOverview) Service(path string) ListedService {
 			s.LocalData = append(s.LocalData, UnableMachine{Machine: m.Name, Problem: p})
 		}
 		for _, p := range r.Faults {
-			if m.Name == s.Name && s.State != failover.Stopping {
+			if s.runsOn(m.Name) {
 				s.Faults = append(s.Faults, UnableMachine{Machine: m.Name, Problem: p})
 			}
 		}
@@ -173,6 +177,14 @@ func (v *ServiceOverview) Service(path string) ListedService {
 		}
 	}
 	return s
+}
+
+// runsOn reports whether a machine's report is about what serves there now.
+func (s *ListedService) runsOn(machine string) bool {
+	if c := s.Copies; c != nil {
+		return c.Served == c.Live && slices.Contains(c.Serving(), machine)
+	}
+	return machine == s.Name && s.State != failover.Stopping
 }
 
 // ForwardingFaults returns what keeps connections from the services.

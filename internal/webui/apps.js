@@ -27,12 +27,13 @@ const application = (app, status) => {
   const own = status.services?.find((s) => s.path === app.service);
   return el("div", "row", heading(app.name, app.state === "served" ? "runs" : app.state, `state ${look}`),
     aside([...app.sites ?? [], app.address].filter(Boolean).join(", "), ""),
-    aside(joined(appKinds[app.kind], app.machines.length ? `on ${app.machines.join(", ")}` : "on no machine", own && standbys(own))),
+    aside(joined(appKinds[app.kind], verdict?.copies?.text ?? joined(app.machines.length ? `on ${app.machines.join(", ")}` : "on no machine", own && standbys(own))),
+      verdict?.copies?.exiting ? "degraded" : "muted"),
     own && serviceProblems(own),
     verdictText(verdict),
     own && handOver(own),
     ...troubled.map((s) => [el("h3", "", s.name), ...siteNotes(s)]),
-    app.releases.length > 0 && [el("h3", "", "Releases"), el("ul", "releases small", app.releases.map((r) => releaseRow(r, app.release)))],
+    app.releases.length > 0 && [el("h3", "", "Releases"), el("ul", "releases small", app.releases.map((r) => releaseRow(r, verdict?.copies?.release || app.release)))],
     app.jobs && [el("h3", "", "Jobs"), ...app.jobs.map(jobRow)]);
 };
 
@@ -86,12 +87,12 @@ const standbys = (s) => {
 const serviceProblems = (s) => (s.problems ?? []).map((p) =>
   aside(joined(`${p.kind === "exits" ? count(p.count, "exit") : p.kind} on ${p.machines.join(", ")}`, when(p.at)), "degraded"));
 /** @param {any} s a service @returns {any} */
-const handOver = (s) => s.state === "running" && s.standby.length > 0 && offers.handOver(s);
+const handOver = (s) => !s.copies && s.state === "running" && s.standby.length > 0 && offers.handOver(s);
 const service = (s) => {
   const failing = failure(s);
   const look = unattended(s) ? "critical" : s.verdict || !failing ? verdictLook(s.verdict) : "degraded";
   return el("div", "row", heading(s.path, failing ? problemWords[failing.kind] ?? failing.kind : unattended(s) ? "does not run" : s.state, `state ${look}`),
-    aside(joined(s.name ? `on ${s.name}` : "on no machine", standbys(s))),
+    aside(s.copies ? s.verdict?.copies?.text : joined(s.name ? `on ${s.name}` : "on no machine", standbys(s))),
     serviceProblems(s),
     verdictText(s.verdict),
     handOver(s));

@@ -23,12 +23,16 @@ func Apps(w io.Writer, all availability.Overview) {
 	shown := all.Shown[:min(len(all.Shown), statusApps)]
 	for _, a := range shown {
 		text := fmt.Sprintf("%s: %s, release %d on %s", a.Name, a.State, a.Live, cmp.Or(strings.Join(a.Machines, ", "), "no machine"))
+		v := all.Verdicts[a.Name]
+		if v != nil && v.Copies != nil {
+			text = fmt.Sprintf("%s: %s, release %d; %s", a.Name, a.State, cmp.Or(v.Copies.Release, a.Live), v.Copies.Text)
+		}
 		for _, j := range a.Jobs {
 			if run := j.Trouble(); run != nil {
 				text += fmt.Sprintf("; job %s %s", j.Name, run.Result)
 			}
 		}
-		if v := all.Verdicts[a.Name]; v != nil {
+		if v != nil {
 			text += ". " + v.Text
 		}
 		console.Line(w, "app", "%s", command.Clean(text))
