@@ -138,6 +138,11 @@ var ways = []struct {
 	}},
 	{"WebDAV by a copy", false, tree{"pan/a": "old"}, func(c *client) { c.send(c.webDAV, "COPY /pot", "", "Destination", "/pan") }},
 	{"page", false, tree{"pot/d/b": "new"}, func(c *client) { c.send(c.page, "POST /pot/d/b"+whole, "new") }},
+	{"page in one commit", true, tree{"pot/d/b": "new"}, func(c *client) { c.send(c.page, "POST /pot/d/b"+whole, "new") }},
+	{"page, resumed", true, tree{"pot/b": "new"}, func(c *client) {
+		c.send(c.page, "POST /pot/b"+whole, "")
+		c.send(c.page, "POST /pot/b"+whole, "new")
+	}},
 	{"page, a piece", false, tree{partial: "new"}, func(c *client) { c.send(c.page, "POST /pot/b"+half, "new") }},
 	{"page, replacing", false, tree{"pot/a": "new", trashed: "old"}, func(c *client) { c.send(c.page, "POST /pot/a"+whole+"&replace", "new") }},
 	{"page, keeping both", false, tree{"pot/a": "old", "pot/a (2)": "new"}, func(c *client) { c.send(c.page, "POST /pot/a"+whole+"&keep", "new") }},

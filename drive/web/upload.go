@@ -10,7 +10,9 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"strings"
 	"time"
+	"unicode"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -40,7 +42,11 @@ func (c *call) upload() error {
 }
 
 // respell takes the spelling that exists, as WebDAV does: Apple's devices decompose accents.
-func (c *call) respell() { c.name = c.root.Respell(c.name, norm.NFC.String, norm.NFD.String) }
+func (c *call) respell() {
+	if strings.ContainsFunc(c.name, func(r rune) bool { return r > unicode.MaxASCII }) {
+		c.name = c.root.Respell(c.name, norm.NFC.String, norm.NFD.String)
+	}
+}
 
 func (c *call) takePiece() error {
 	var size, offset, millis int64
@@ -69,6 +75,9 @@ func (c *call) takePiece() error {
 	if err != nil {
 		return err
 	}
+	if c.r.ContentLength == size && size <= smallFile && !c.hasBegun() {
+		return c.takeWhole(old, perm, time.UnixMilli(millis))
+	}
 	f, err := served.ResumeStaged(c.root, c.partial(), os.O_RDWR|os.O_CREATE, perm)
 	if err != nil {
 		return err
@@ -84,6 +93,35 @@ func (c *call) takePiece() error {
 		return err
 	}
 	return c.reply(progress{at, at == size})
+}
+
+// smallFile is the size up to which upload.js sends a file without asking where its upload stands.
+const smallFile = 256 << 10
+
+func (c *call) hasBegun() bool {
+	_, err := c.staging.Lstat(c.partial())
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// takeWhole stores a file that is not worth resuming. It needs no lock, and a colony one commit.
+func (c *call) takeWhole(old fs.FileInfo, perm fs.FileMode, mtime time.Time) error {
+	f, err := served.CreateStaged(c.root, served.Beside(c.name, access.StreamPutPrefix), perm)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	defer c.root.KeepAlive(c.r.Context(), f.Temp)()
+	if err := c.root.Prepare(f.File, c.r.ContentLength, old); err != nil {
+		return err
+	}
+	size, err := c.Receive(f, c.r.Body, c.r.ContentLength)
+	if err == nil {
+		err = c.finish(f, old, mtime)
+	}
+	if err != nil {
+		return err
+	}
+	return c.reply(progress{size, true})
 }
 
 // appendBody returns the size of f afterwards.
@@ -106,10 +144,13 @@ func (c *call) appendBody(f *served.StagedFile, old fs.FileInfo, offset, size in
 
 // finish gives the file its name. One that it replaces goes to the trash.
 func (c *call) finish(f *served.StagedFile, old fs.FileInfo, mtime time.Time) error {
-	if err := cmp.Or(c.staging.Inherit(f.File, f.Temp, c.name, old), c.staging.Chtimes(f.Temp, time.Time{}, mtime)); err != nil {
+	if err := cmp.Or(c.staging.Inherit(f.File, f.Temp, c.name, old), f.SetModTime(mtime)); err != nil {
 		return err
 	}
 	return f.Publish(func(whole served.StoreWhole) error {
+		if err := c.Step(); err != nil { // the sender may have cancelled it
+			return err
+		}
 		if c.query.Has("keep") {
 			return c.freeName(c.name, func(free string) error { return c.takeName(whole, free, nil) })
 		}

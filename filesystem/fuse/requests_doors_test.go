@@ -174,7 +174,7 @@ func TestRequestsOfTheDoors(t *testing.T) {
 		{"S3 delete", "pot/keys", by(c.s3, "DELETE"), 16, 1, 1},
 		{"SFTP upload", "sftp", c.putBySFTP, 12, 1, 1},
 		{"SFTP download", "sftp", c.getBySFTP, 11, 0, 0},
-		{"the page's upload", "page", byPage, 28, 2, 4},
+		{"the page's upload", "page", byPage, 22, 1, 1},
 		{"a static page", "page", by(c.static, "GET"), 8, 0, 0},
 	} {
 		top, _, _ := strings.Cut(row.dir, "/") // S3 makes the rest

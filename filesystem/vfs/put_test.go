@@ -31,7 +31,8 @@ func (r *rivals) renamePut(key string) error {
 
 // Nobody sees a put before it is durable, and its fsync fails if it never will be.
 func TestRefusedPutIsNeverSeen(t *testing.T) {
-	for _, key := range []string{"a", "new"} {
+	const onlyIfFree = "free"
+	for _, key := range []string{"a", "new", onlyIfFree} {
 		withRivals(t, key, func(r *rivals) {
 			f := r.beginPut(pattern(16<<10, 1))
 			defer f.Release(bg, 0)
@@ -40,7 +41,8 @@ func TestRefusedPutIsNeverSeen(t *testing.T) {
 			}
 			r.cut.Store(true)
 			began := time.Now()
-			if r.ok(r.renamePut(key)); time.Since(began) > 0 {
+			r.ok(r.a.Rename(bg, &meta.Rename{OldParent: r.dir, OldName: putName, NewParent: r.dir, NewName: key, NoReplace: key == onlyIfFree}))
+			if time.Since(began) > 0 {
 				r.Error("the rename has waited")
 			}
 			seen := make(chan honeyant.Attr, 1)
