@@ -11,6 +11,8 @@ import (
 
 	"github.com/rclone/gofakes3"
 
+	"github.com/honeyant/honeyant/api/door"
+	"github.com/honeyant/honeyant/drive/access"
 	"github.com/honeyant/honeyant/drive/served"
 )
 
@@ -26,13 +28,53 @@ func (c *call) deleteObject() error {
 	if err != nil {
 		return err
 	}
-	if err := c.remove(id); err != nil {
-		return err
-	}
-	if err := c.tidy(path.Dir(c.key)); err != nil {
+	if err := c.removeAndSync(id); err != nil {
 		return err
 	}
 	return c.done(http.StatusNoContent)
+}
+
+func (c *call) removeAndSync(id gofakes3.ObjectID) error {
+	// A condition must hold until the removal is durable, so such a removal has to wait.
+	if id == (gofakes3.ObjectID{Key: c.key}) && !strings.HasSuffix(c.key, "/") && c.dir.OnColony() {
+		if folder, err := c.root.Sub(path.Dir(c.key)); err == nil { // otherwise remove says why
+			defer folder.Close()
+			return c.removePlain(folder, c.key)
+		}
+	}
+	if err := c.remove(id); err != nil {
+		return err
+	}
+	return c.tidy(path.Dir(c.key))
+}
+
+// removePlain deletes a key from its folder on a colony, in one commit with other requests. A
+// removal that waited for the leader would keep its folder locked meanwhile.
+func (b bucketDir) removePlain(folder *access.View, key string) error {
+	change := served.BeginChange()
+	defer change.End()
+	if err := b.root.MayRemove(key); err != nil {
+		return unlessGone(err)
+	}
+	dir, err := folder.OpenDir(".") // its sync reports what is lost from now on
+	if pruned(err) {
+		return b.tidy(path.Dir(key))
+	}
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	door.Batch(dir, func() {
+		err = b.ifUnchanged(key, nil, func() error { return bucketDir{root: folder}.unlink(path.Base(key)) })
+	})
+	if err != nil {
+		return err
+	}
+	if path.Dir(key) != "." && isEmpty(dir) {
+		prune(b.root, path.Dir(key))
+	}
+	change.Gather()
+	return dir.Sync() // on a colony that covers the parents too
 }
 
 func (c *call) deleteObjects() error {
@@ -74,22 +116,25 @@ func (b bucketDir) remove(o gofakes3.ObjectID) error {
 	if err := b.root.MayRemove(o.Key); err != nil {
 		return unlessGone(err)
 	}
-	err = b.ifUnchanged(o.Key, meets, func() error {
-		name, folder := strings.CutSuffix(o.Key, "/")
-		info, err := b.root.Lstat(name)
-		switch {
-		case err != nil, info.IsDir() != folder:
-		case folder:
-			err = b.mark(name, record{Implied: true})
-		default:
-			err = b.root.Remove(name)
-		}
-		if served.Missing(err) || errors.Is(err, syscall.ESTALE) {
-			return nil
-		}
-		return err
-	})
+	err = b.ifUnchanged(o.Key, meets, func() error { return b.unlink(o.Key) })
 	if err != nil && o.ETag == "" && explain(err).code == gofakes3.ErrNoSuchKey { // only an ETag needs an object
+		return nil
+	}
+	return err
+}
+
+// unlink removes a key's file, or takes the mark off its directory.
+func (b bucketDir) unlink(key string) error {
+	name, folder := strings.CutSuffix(key, "/")
+	info, err := b.root.Lstat(name)
+	switch {
+	case err != nil, info.IsDir() != folder:
+	case folder:
+		err = b.mark(name, record{Implied: true})
+	default:
+		err = b.root.Remove(name)
+	}
+	if served.Missing(err) || errors.Is(err, syscall.ESTALE) {
 		return nil
 	}
 	return err

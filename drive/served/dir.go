@@ -149,6 +149,12 @@ func (d *Dir) InColony(file os.FileInfo) bool {
 	return below != nil && below.colony && below.number == uint64(file.Sys().(*syscall.Stat_t).Dev)
 }
 
+// OnColony reports whether the directory was in a colony when it was last served.
+func (d *Dir) OnColony() bool {
+	below := d.below.Load()
+	return below != nil && below.colony
+}
+
 // Look reports whether a colony is mounted at the directory. The error says why it cannot be
 // written now.
 func (d *Dir) Look(ctx context.Context) (colony bool, err error) {

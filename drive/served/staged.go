@@ -34,6 +34,7 @@ type StagedFile struct {
 	view   *access.View
 	unlock func() // nil unless it can be resumed
 	stays  bool   // Close leaves Temp alone
+	change Change
 }
 
 func open(view *access.View, temp string, flags int, perm fs.FileMode) (*StagedFile, error) {
@@ -49,7 +50,17 @@ func open(view *access.View, temp string, flags int, perm fs.FileMode) (*StagedF
 // CreateStaged begins a file that one request writes. Close removes it, unless it was published or
 // kept.
 func CreateStaged(view *access.View, temp string, perm fs.FileMode) (*StagedFile, error) {
-	return open(view, temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm) // so it bypasses a mount's page cache
+	var change Change
+	if renamesLazily(temp) {
+		change = BeginChange()
+	}
+	f, err := open(view, temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, perm) // so it bypasses a mount's page cache
+	if err != nil {
+		change.End()
+		return nil, err
+	}
+	f.change = change
+	return f, nil
 }
 
 // ResumeStaged opens and locks a file that outlives its requests. flags are those of os.OpenFile.
@@ -118,7 +129,10 @@ func (f *StagedFile) Publish(name func(StoreWhole) error) error {
 	if err := name(StoreWhole{f}); err != nil {
 		return err
 	}
-	if f.renamesLazily() {
+	if ordered {
+		f.change.Gather()
+	}
+	if renamesLazily(f.Temp) {
 		err = f.Sync() // fails if the colony has refused the rename
 		f.stays = err == nil
 	}
@@ -128,23 +142,23 @@ func (f *StagedFile) Publish(name func(StoreWhole) error) error {
 	return f.SyncDir(path.Dir(f.Temp))
 }
 
-func (f *StagedFile) renamesLazily() bool {
-	return strings.HasPrefix(path.Base(f.Temp), door.PutPrefix)
-}
+func renamesLazily(temp string) bool { return strings.HasPrefix(path.Base(temp), door.PutPrefix) }
 
 // storeBytes reports whether a colony will commit the bytes together with the rename.
 func (f *StagedFile) storeBytes() (ordered bool, err error) {
-	if f.renamesLazily() {
+	if renamesLazily(f.Temp) {
 		ordered, err = door.Upload(f.File)
 	}
 	if ordered || err != nil {
 		return ordered, err
 	}
+	f.change.End()
 	return false, f.Sync()
 }
 
 // Close ends the request's use of the file.
 func (f *StagedFile) Close() error {
+	f.change.End()
 	if f.unlock != nil {
 		f.unlock()
 	}

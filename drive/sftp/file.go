@@ -89,6 +89,10 @@ func (s *session) open(name string, flags int) (*file, error) {
 		f.abandon()
 		return nil, err
 	}
+	if f.dirty && s.dir.InColony(f.opened) {
+		s.change.End()
+		s.change = served.BeginChange()
+	}
 	if f.writes {
 		door.Yield(f.f)
 		s.changes(f.opened)
@@ -215,7 +219,7 @@ func (f *file) hides(entry fs.FileInfo) bool {
 }
 
 func (f *file) sync() error {
-	err := f.f.Sync()
+	err := f.s.change.Sync(f.f)
 	if f.parent != nil {
 		err = cmp.Or(err, f.parent.Sync(), f.parent.Close())
 	}

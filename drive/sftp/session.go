@@ -16,6 +16,8 @@ import (
 
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/honeyant/honeyant/drive/served"
 )
 
 // Packet types and attribute flags of version 3 of the protocol.
@@ -61,6 +63,7 @@ type session struct {
 	files           map[string]*file // by handle
 	opened          *file            // by this request; the answer has its handle
 	patched         []*patchedFile
+	change          served.Change // one for all files, or each close would wait for the others
 	handles         atomic.Int32
 	received        int64
 	sent            atomic.Int64
@@ -73,6 +76,7 @@ func (s *session) run() error {
 			s.channel.Close()
 		}
 	})()
+	defer s.change.End()
 	handlers := sftp.Handlers{FileGet: s, FilePut: s, FileCmd: s, FileList: s}
 	err := sftp.NewRequestServer(s, handlers, sftp.WithRSAllocator(), sftp.WithRSMaxTxPacket(maxData)).Serve()
 	if errors.Is(err, io.EOF) {
