@@ -118,7 +118,7 @@ func (f *copyFlags) start(ctx context.Context, o *options, c *deploy.Copy) (depl
 		return out, err
 	}
 	if out.Migrated == nil || out.Migrated.Failure == "" { // else the migration's output stands above
-		showLastLines(ctx, o, out.Release, cmp.Or(out.Change.Began, began), out.Change.Ended)
+		showLastLines(ctx, o, out.Release, cmp.Or(out.Change.Began, began), out.Change)
 	}
 	why := "the copy does not work."
 	for _, p := range out.Change.Why {

@@ -122,7 +122,9 @@ func (r *releaseReport) survey(ctx context.Context, a *deploy.Application) error
 	service, err := registry.Client{Call: a.Call}.Get(ctx, spec.ServiceKey(at.path))
 	if service.Version != 0 {
 		r.Service = &deploy.ListedService{}
-		(&serviceAddition{call: a.Call, at: at}).awaitStandbys(ctx, r.Service, service.Version)
+		addition := &serviceAddition{call: a.Call, at: at}
+		addition.awaitStandbys(ctx, r.Service, service.Version)
+		addition.awaitCopies(ctx, r.Service)
 	}
 	var judged deploy.ServiceOverview
 	judged.AskVerdicts(ctx, a.Call)
@@ -157,7 +159,9 @@ func (r *releaseReport) show(a *deploy.Application, out deploy.Outcome) {
 	if r.Commit != "" {
 		command.Printf(os.Stdout, "It is commit %.7s.\n", r.Commit)
 	}
-	if r.Service != nil && r.Service.Name != "" {
+	if r.Service != nil && r.Service.Copies != nil {
+		showCopies(os.Stdout, r.App, r.Service.Copies, true)
+	} else if r.Service != nil && r.Service.Name != "" {
 		command.Printf(os.Stdout, "It runs on %s.\n", r.Service.Name)
 	}
 	showVerdict(os.Stdout, r.Verdict)
@@ -232,7 +236,7 @@ func showFailedRelease(ctx context.Context, o *options, a *deploy.Application, o
 	command.Printf(os.Stderr, "\nRelease %d of %s does not work.\n", r.Number, name)
 	started := out.Migrated == nil || out.Migrated.Failure == ""
 	if started { // else the migration's output stands above
-		showLastLines(ctx, o, r, cmp.Or(out.Change.Began, since), out.Change.Ended)
+		showLastLines(ctx, o, r, cmp.Or(out.Change.Began, since), out.Change)
 	}
 	for _, p := range out.Change.Why {
 		command.PrintText(os.Stderr, command.Paint(os.Stderr, command.Warn, "! "), p.Text)
@@ -248,7 +252,7 @@ func showFailedRelease(ctx context.Context, o *options, a *deploy.Application, o
 	case !a.IsLive() || out.Repeated:
 		command.Printf(os.Stderr, "\nThe application's sites were taken back. Fix the problem and deploy again, or stop the application: honeyant app rm %s\n", name)
 	default:
-		showWayBack(ctx, a)
+		showWayBack(ctx, a, out.Change)
 	}
 	tookBack := out.Change.State == spec.TakenBack && a.IsLive() && !out.Repeated
 	if !showMigratedData(a, out) && tookBack && r.Spec.Kind != spec.StaticApp && r.Number != a.Live.Release.Number {
@@ -270,18 +274,20 @@ func showHelpfulSteps(a *deploy.Application, out deploy.Outcome) {
 }
 
 // showWayBack says that the earlier release runs only once it does.
-func showWayBack(ctx context.Context, a *deploy.Application) {
+func showWayBack(ctx context.Context, a *deploy.Application, failed spec.Change) {
 	earlier := a.Live.Release.Number
 	if err := a.AwaitEarlier(ctx); err != nil {
 		command.Printf(os.Stderr, "\nIt was taken back, but release %d does not work yet:\n", earlier)
 		a.Say(err.Error())
+	} else if failed.Unvisited && failed.Beside.Number == earlier {
+		command.Printf(os.Stderr, "\nIt was taken back before any visitor had reached it, and release %d serves on.\n", earlier)
 	} else {
 		command.Printf(os.Stderr, "\nIt was taken back, and release %d is live again.\n", earlier)
 	}
 }
 
-// showLastLines prints what a release has written during its change. until may be zero.
-func showLastLines(ctx context.Context, o *options, r *spec.ReleaseRecord, began, until time.Time) {
+// showLastLines prints what a release has written during its change.
+func showLastLines(ctx context.Context, o *options, r *spec.ReleaseRecord, began time.Time, change spec.Change) {
 	const searched, shown = 2000, 40
 	const skew = time.Second // between the leader's clock and this one
 	since := began
@@ -292,14 +298,18 @@ func showLastLines(ctx context.Context, o *options, r *spec.ReleaseRecord, began
 	if err != nil {
 		return // the reasons below stand by themselves
 	}
-	if !until.IsZero() {
+	if until := change.Ended; !until.IsZero() {
 		log.Lines = slices.DeleteFunc(log.Lines, func(l remote.Line) bool { return l.Time.After(until.Add(skew)) })
 	}
 	words := log.WordsOf(r, began, shown)
 	if len(words) == 0 {
 		return
 	}
-	command.Printf(os.Stderr, "Its last lines:\n")
+	if beside := change.Beside.Number; beside != 0 { // both write to one log
+		command.Printf(os.Stderr, "Its last lines, and any that release %d has written meanwhile:\n", beside)
+	} else {
+		command.Printf(os.Stderr, "Its last lines:\n")
+	}
 	for _, line := range words {
 		command.Printf(os.Stderr, "  %s  %s\n", line.Machine, line.Text)
 	}

@@ -105,6 +105,9 @@ func checkReplacing(ctx context.Context, call daemonCall, w snapshot.Wanted, for
 }
 
 func restoreSnapshot(ctx context.Context, o *options, w snapshot.Wanted) error {
+	if inUse := checkUnusedByCopies(ctx, o.client().Call, w); inUse != nil {
+		return restoreStopped(ctx, o, w, deploy.ServiceRestore{Name: w.Name, Before: w.Before}, inUse)
+	}
 	sent := w
 	sent.Path, sent.To = parse.EscapePath(w.Path), parse.EscapePath(w.To)
 	var r snapshot.RestoreReply

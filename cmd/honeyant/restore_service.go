@@ -10,9 +10,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
@@ -61,6 +64,38 @@ func restoreStopped(ctx context.Context, o *options, w snapshot.Wanted, order de
 	}
 	sayProgress("It runs again.")
 	return err
+}
+
+// checkUnusedByCopies fails if a restore would replace a directory that copies have mounted. No
+// owner refuses that, and their next writes would go into the replaced one.
+func checkUnusedByCopies(ctx context.Context, call daemonCall, w snapshot.Wanted) error {
+	mounts, _ := mountPoints(ctx, call) // the restore says what is wrong
+	target := cmp.Or(w.To, w.Path)
+	at, found := placeOnMount(mounts, filepath.Join(controller.Actual("/", filepath.Dir(target)), filepath.Base(target)))
+	if _, missing := os.Lstat(target); !w.Replace || !found || missing != nil || lacksSource(mounts, w) {
+		return nil
+	}
+	colony := registry.Client{Call: call}
+	all, _ := spec.ListLiveApps(ctx, colony) // a client may not ask
+	for name, live := range all {
+		if !live.Release.InCopies() {
+			continue
+		}
+		app, err := spec.LoadApp(ctx, colony, name)
+		isReplaced := func(data string) bool { return controller.Within(filepath.Join(spec.AppDir(name), data), at.path) }
+		isVolume := controller.Within(at.path, spec.AppDir(name)+"/.service")
+		if err != nil || isVolume || slices.ContainsFunc(app.Roles.DataPaths().Sorted(), isReplaced) {
+			return command.Usagef("the copies of %s use %s; restore it with: %s", name, at.local(), rollbackLine([]string{name}, w.Name))
+		}
+	}
+	return nil
+}
+
+// lacksSource keeps a mistyped name from stopping an application.
+func lacksSource(mounts []string, w snapshot.Wanted) bool {
+	from, found := placeOnMount(mounts, w.Path)
+	_, err := os.Lstat(filepath.Join(from.mount, honeyant.SnapshotDir, w.Name, from.path))
+	return found && w.Before.IsZero() && errors.Is(err, fs.ErrNotExist)
 }
 
 // addLines returns the commands that add services again, each on a new line.

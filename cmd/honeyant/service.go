@@ -248,7 +248,7 @@ func serviceHandOver(o *options) *cobra.Command {
 func (o *options) servicesToMove(ctx context.Context, args []string) ([]api.ServiceStatus, error) {
 	all, err := o.services(ctx)
 	if err != nil || len(args) == 0 {
-		return slices.DeleteFunc(all, func(s api.ServiceStatus) bool { return !s.Here }), err
+		return slices.DeleteFunc(all, func(s api.ServiceStatus) bool { return !s.Here || s.Copies != nil }), err
 	}
 	path, err := serviceDirectory(args[0])
 	if err != nil {
@@ -259,6 +259,12 @@ func (o *options) servicesToMove(ctx context.Context, args []string) ([]api.Serv
 		inVolume := failover.ServiceFindMethod.Call(ctx, o.client().Call, api.OwnerRequest{Path: parse.EscapePath(args[0]), InVolume: true}, &place)
 		if inVolume == nil && strings.HasPrefix(args[0], "/") {
 			err = nil
+		}
+	}
+	for _, s := range all {
+		if s.Copies != nil && err == nil && spec.AppDir(s.Copies.Live.App) == place.Path {
+			return nil, command.Usagef("%s runs in copies, which do not move: another machine starts one if one fails. "+
+				"To try it on every machine, deploy it with --copies all", s.Copies.Live.App)
 		}
 	}
 	all = slices.DeleteFunc(all, func(s api.ServiceStatus) bool { return s.Inode != uint64(place.Dir) || s.Node == "" })

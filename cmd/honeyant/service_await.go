@@ -135,6 +135,18 @@ func (a *serviceAddition) awaitStandbys(ctx context.Context, s *deploy.ListedSer
 	}
 }
 
+// awaitCopies updates s while copies of the live release start, so that the report counts them.
+func (a *serviceAddition) awaitCopies(ctx context.Context, s *deploy.ListedService) {
+	starts := func(c spec.Copy) bool {
+		return c.State == spec.CopyStarting || c.State == spec.CopyReady || c.State == spec.CopyCramped
+	}
+	for began := time.Now(); time.Since(began) < deploy.StandbyDeadline; a.look(ctx, s) {
+		if s.Copies == nil || !slices.ContainsFunc(s.Copies.Of(s.Copies.Live), starts) || wait.For(ctx, startPace) != nil {
+			return
+		}
+	}
+}
+
 // reachService tries the way of an application.
 var reachService = func(address string, r *database.Recipe) bool {
 	if r != nil {

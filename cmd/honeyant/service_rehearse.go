@@ -50,7 +50,7 @@ func (o *options) servicesToRehearse(ctx context.Context, args []string) ([]depl
 		return nil, err
 	}
 	if len(args) == 0 {
-		return v.All(), nil
+		return slices.DeleteFunc(v.All(), func(s deploy.ListedService) bool { return s.Definition != nil && s.Definition.Release.InCopies() }), nil
 	}
 	named, err := o.servicesToMove(ctx, args)
 	if err != nil {
