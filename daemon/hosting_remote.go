@@ -4,14 +4,23 @@
 package daemon
 
 import (
+	"context"
+	"path/filepath"
+
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/remote"
 )
 
 func (n builder) remoteHost(systemd bool) remote.Host {
 	mounts := agent.Mounts{Preferred: n.mounts.Preferred, Mounted: func() []string { return n.mounts.List().Mounted }}
-	return remote.Host{Self: n.identity.Self(), Colony: n.commands.Registry(), Consent: n.hosting.Allowed,
-		Mount: func() string { return mounts.Follow()() }, Systemd: systemd}
+	dir, _ := filepath.Abs(n.path) // the daemon has opened it
+	children := agent.Children{NodeDir: dir, Mount: func() string { return mounts.Follow()() }, Scope: systemd, Log: n.log}
+	return remote.Host{Self: n.identity.Self(), Colony: n.commands.Registry(), Consent: n.hosting.Allowed, Mount: children.Mount, Systemd: systemd,
+		Unpack: func(ctx context.Context, r spec.Release, uid uint32) (string, error) {
+			_, err := children.InstallCopy(ctx, r, uid)
+			return agent.LocalRelease(dir, r).Dir, err
+		}}
 }
 
 func (n builder) serveRemote(systemd bool) {

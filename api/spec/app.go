@@ -93,6 +93,11 @@ type LiveApp struct {
 // HasOwner reports whether one machine alone runs the application, and may change its directory.
 func (l LiveApp) HasOwner() bool { return l.Service != nil && !l.Service.Release.InCopies() }
 
+// RunsAnywhere reports whether each machine can run its jobs. Those of a container need that.
+func (l LiveApp) RunsAnywhere() bool {
+	return l.Service == nil || l.Service.Release.InCopies() && l.Service.HasOwnUser()
+}
+
 // ListLiveApps returns the applications that have a definition, by name.
 func ListLiveApps(ctx context.Context, colony registry.Client) (map[string]LiveApp, error) {
 	sites, unread := registry.ListJSON[Site](ctx, colony, registry.Sites)

@@ -24,6 +24,8 @@ const (
 type Migration struct {
 	Line      string `json:"line"`                // for a shell
 	Container string `json:"container,omitempty"` // its name in a Compose file
+	// Live lets it run while the copies of the release before serve. It needs level 9.
+	Live bool `json:"live,omitempty"`
 }
 
 // MigrationRun is the latest of an application.

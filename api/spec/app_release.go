@@ -60,6 +60,8 @@ type AppSpec struct {
 	Checks []string `json:"checks,omitempty"`
 	// Workers has their command lines, by name.
 	Workers map[string]string `json:"workers,omitempty"`
+	// Scale says how many of a worker run, if more than one. It needs level 9.
+	Scale map[string]int `json:"scale,omitempty"`
 	// WorkersOff keeps them from running. No deploy changes it, and it needs level 9.
 	WorkersOff bool `json:"workers_off,omitempty"`
 	// Procfile says that each deploy reads its command, workers and migration from that file.

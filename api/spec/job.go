@@ -49,7 +49,7 @@ func (id JobID) Words() string {
 
 // Check refuses what must not become a part of a key, a path or a unit's name.
 func (id JobID) Check() error {
-	for _, name := range []string{id.App, id.Name} {
+	for _, name := range []string{id.App, id.BaseName()} {
 		if !IsAppName(name) {
 			return honeyant.E("", honeyant.Invalid, "", fmt.Errorf("%q: a name has up to 32 small letters, digits and inner hyphens", name))
 		}

@@ -96,7 +96,7 @@ func UnreadableSchedule(err error) Problem {
 }
 
 func noMachine(live LiveApp) Problem {
-	if live.Service != nil {
+	if !live.RunsAnywhere() {
 		return Problem{Text: "Its application ran on no machine at that time, or the colony was down."}
 	}
 	return Problem{Text: "No machine that allows services was up at that time.", Do: "If none allows them, run on those that may run it: honeyant node allow services."}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +22,8 @@ import (
 const (
 	// WorkerStatePrefix begins the keys of the workers' states.
 	WorkerStatePrefix = registry.Locks + "workers/"
+	// MostOfAWorker is the highest number of --scale.
+	MostOfAWorker = 32
 	// ManyCrashes in a row are a problem.
 	ManyCrashes = 3
 	// ShortRun is the least time between the starts of a worker that ends with 0, as some do after
@@ -80,9 +83,24 @@ func (r *ReleaseRecord) Workers() (all []Job) {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Spec.Workers)) {
-		all = append(all, Job{JobID: JobID{App: r.App, Name: name, Worker: true}, Command: LineCommand(r.Spec.Workers[name])})
+		first := Job{JobID: JobID{App: r.App, Name: name, Worker: true}, Command: LineCommand(r.Spec.Workers[name])}
+		all = append(all, first)
+		for n := 2; n <= min(r.Spec.Scale[name], MostOfAWorker); n++ {
+			next := first
+			next.Name = fmt.Sprint(name, ".", n)
+			all = append(all, next)
+		}
 	}
 	return all
+}
+
+// BaseName is the name without the number that tells several of one worker apart, as in mail.2.
+func (id JobID) BaseName() string {
+	name, number, _ := strings.Cut(id.Name, ".")
+	if _, err := strconv.ParseUint(number, 10, 8); err != nil || !id.Worker {
+		return id.Name
+	}
+	return name
 }
 
 // NextStart returns when a worker that does not run may start with a release.

@@ -4,12 +4,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -29,6 +31,7 @@ const (
 type deployFlags struct {
 	source.Request
 	workers  []string
+	scale    []string
 	trial    time.Duration
 	dotEnv   bool
 	openPort openPortFlag
@@ -87,7 +90,9 @@ func (d *deployFlags) command(o *options) *cobra.Command {
 	f.StringVar(&d.build, "build", "", "the build: a shell `LINE` that makes the release's files in the colony, such as 'npm ci && npm run build'; '' removes the build")
 	f.StringVar(&d.migrate, "migrate", "", "the migration: a shell `LINE` that each deploy runs once, before the release starts; '' removes the migration")
 	f.StringVar(&d.MigrateIn, "migrate-in", "", "the Compose `SERVICE` in whose container the migration runs (default: the one with the port)")
-	f.StringArrayVar(&d.workers, "worker", nil, "NAME=COMMAND: a program that keeps running beside the application, once in the colony; NAME= removes the worker; may be repeated")
+	f.Bool("migrate-live", false, "with --copies: run the migration while the old release serves, and never undo it")
+	f.StringArrayVar(&d.workers, "worker", nil, "NAME=COMMAND: a program that keeps running beside the application; NAME= removes the worker; may be repeated")
+	f.StringArrayVar(&d.scale, "scale", nil, "WORKER=N: how many of that worker run in the colony (default: 1); may be repeated")
 	f.StringVar(&d.EnvFile, "env-file", "", "add the environment variables in this .env file; - is standard input")
 	f.BoolVar(&d.dotEnv, "dotenv", false, "deploy DIR's .env as a file that only the application can read (default: for a Compose project)")
 	f.Bool("all-variables", false, "give each container of a Compose project all of the application's variables, whatever its file says")
@@ -142,7 +147,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("a redirect is a site of its own: honeyant site add www.example.org --redirect example.org")
 	}
 	d.Named = command.NamedSiteOptions(cmd.Flags())
-	if err := d.readWorkers(); err != nil {
+	if err := cmp.Or(d.readWorkers(), d.readScale()); err != nil {
 		return err
 	}
 	if given("public") {
@@ -168,7 +173,7 @@ func (d *deployFlags) read(cmd *cobra.Command, args []string) (err error) {
 		d.Migrate = &d.migrate
 	}
 	d.AllVariables, d.InPlace, d.SharedTmp = givenBool(cmd, "all-variables"), givenBool(cmd, "in-place"), givenBool(cmd, "shared-tmp")
-	d.RootJobs = givenBool(cmd, "root-jobs")
+	d.RootJobs, d.MigrateLive = givenBool(cmd, "root-jobs"), givenBool(cmd, "migrate-live")
 	if given("dotenv") {
 		d.KeepDotEnv = &d.dotEnv
 	}
@@ -214,6 +219,19 @@ func (d *deployFlags) readWorkers() error {
 			return fmt.Errorf("--worker %s is given twice; give each worker another name", name)
 		}
 		d.Workers[name] = strings.TrimSpace(line)
+	}
+	return nil
+}
+
+func (d *deployFlags) readScale() error {
+	d.Scale = map[string]int{}
+	for _, flag := range d.scale {
+		name, number, _ := strings.Cut(flag, "=")
+		count, err := strconv.Atoi(number)
+		if err != nil || count < 1 || count > spec.MostOfAWorker {
+			return fmt.Errorf("--scale %q: write a worker's name and a number from 1 to %d, such as: --scale queue=3", flag, spec.MostOfAWorker)
+		}
+		d.Scale[name] = count
 	}
 	return nil
 }

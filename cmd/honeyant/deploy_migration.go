@@ -29,7 +29,7 @@ func (l databaseLink) Sessions(ctx context.Context, app string) ([]string, error
 
 // showMigration prints the output of the next release's migration, until stop.
 func showMigration(ctx context.Context, o *options, a *deploy.Application, next *spec.ReleaseRecord) (stop func()) {
-	if next.Spec.Migration.Line == "" {
+	if next.Spec.Migration.Line == "" || deploy.MigratesLive(a, next) {
 		return func() {}
 	}
 	named := spec.Release{App: a.App.Name, Number: a.App.Last + 1, Paused: true}

@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
+	"github.com/honeyant/honeyant/hosting/remote"
 	"github.com/honeyant/honeyant/hosting/source"
 )
 
@@ -53,7 +54,7 @@ func openColony(ctx context.Context, o *options) (*deploy.Colony, error) {
 	say := func(text string) { sayOnStderr(0)("", text) }
 	c := &deploy.Colony{Call: call, Mount: mounts[0], Changes: changeClient(call, mounts[0]), Say: say, Print: compose.App.Print}
 	c.Builder = build.Machine{NodeDir: o.dir, Mounts: mounts, IsAbandoned: hasLostReader}
-	c.Rows = databaseLink{o, c.Mount}
+	c.Rows, c.Run = databaseLink{o, c.Mount}, remote.NewClient(o.dir).Run
 	c.Level, err = formatLevel(ctx, call)
 	return c, err
 }

@@ -199,8 +199,8 @@ func TestEachRememberedFlagIsPrintedAndReadAgain(t *testing.T) {
 	full := spec.AppSpec{
 		Sites: []string{":8080", "a.test"}, Internal: true, Public: "null", Private: source.Publish, Port: 80, DotEnv: true,
 		Command: []string{"./a", "b c", "", "#d"}, OpenPorts: spec.PortList{"25", "30-40"}, AllowFrom: []string{"b"}, Checks: []string{"/up"},
-		Workers: map[string]string{"a": `sh -c 'echo "a: b" # c'`}, Migration: spec.Migration{Line: "a\n  b", Container: "web"},
-		AllVariables: true, InPlace: true, Kind: spec.CommandApp,
+		Workers: map[string]string{"a": `sh -c 'echo "a: b" # c'`}, Migration: spec.Migration{Line: "a\n  b", Container: "web", Live: true},
+		AllVariables: true, InPlace: true, Kind: spec.CommandApp, Scale: map[string]int{"a": 2},
 		Options: spec.SiteOptions{
 			SPA: true, CleanURLs: true, NotFound: "/404.html", Headers: []string{"A: b, c", "Server:"}, Login: []string{"a", "b"},
 			Deadline: 90, MaxUpload: 1234567, Caddy: []string{"handle /a {", "respond 404", "}"}, Publish: []string{"*", "a"},

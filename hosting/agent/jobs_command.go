@@ -86,7 +86,7 @@ func (m *JobMachine) prepare(ctx context.Context, live spec.LiveApp, j *spec.Job
 		return nil, lack
 	}
 	host := &remote.Host{Self: m.Self, Colony: m.Colony, Consent: m.allowed, Mount: func() string { return m.Mount }}
-	if live.Service == nil { // else no other machine would do better
+	if live.RunsAnywhere() { // else no other machine would do better
 		if lack := checkProgram(ctx, host, j); lack != nil {
 			return nil, lack
 		}

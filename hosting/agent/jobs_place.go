@@ -1,5 +1,5 @@
-// This file decides where a job may run. If its application has a service, the job runs only on
-// that service's machine, since no other may change the directory.
+// This file decides where a job may run. If one machine owns its application, the job runs only
+// there, since no other may change the directory.
 
 package agent
 
@@ -10,20 +10,21 @@ import (
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/remote"
 )
 
 // isPlace reports whether an application's jobs may start on a machine.
 func isPlace(ctx context.Context, colony registry.Client, live spec.LiveApp, self honeyant.NodeID) (bool, error) {
-	if live.Service == nil {
+	if live.RunsAnywhere() {
 		return true, nil
 	}
-	owner, err := ownerOf(ctx, colony, live)
-	return owner == self, err
+	place, err := remote.PlaceOf(ctx, colony, live.Service)
+	return place == self, err
 }
 
-// ownerOf returns 0 if no machine runs the service, or there is none.
+// ownerOf returns 0 if no machine owns the application's directory.
 func ownerOf(ctx context.Context, colony registry.Client, live spec.LiveApp) (owner honeyant.NodeID, err error) {
-	if live.Service != nil {
+	if live.HasOwner() {
 		err = spec.ServiceOwnerMethod.Call(ctx, colony.Call, live.Service.Path, &owner)
 	}
 	return owner, err

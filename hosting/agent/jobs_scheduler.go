@@ -232,7 +232,7 @@ func (r *round) renewed(old nextStart, state *spec.JobState, due time.Time, live
 		return old
 	}
 	switch last := state.Last().Node; {
-	case live.Service != nil, last == r.Self.String():
+	case !live.RunsAnywhere(), last == r.Self.String():
 	case last == "":
 		t.at = t.at.Add(rand.N(headStart))
 	default:

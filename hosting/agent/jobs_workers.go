@@ -198,7 +198,7 @@ func (k *Workers) offer(ctx context.Context, r *round, id spec.JobID, live spec.
 	}
 	if w.turn.at.IsZero() {
 		w.turn.at = time.Now()
-		if live.Service == nil && last.Node != k.Self.String() { // so that one machine starts a runner
+		if live.RunsAnywhere() && last.Node != k.Self.String() { // so that one machine starts a runner
 			w.turn.at = w.turn.at.Add(gatePace + rand.N(headStart))
 		}
 	}

@@ -144,7 +144,7 @@ func (w *Workspace) execute(ctx context.Context, o order, cmd *exec.Cmd) error {
 	}
 	var printing sync.WaitGroup
 	defer printing.Wait()
-	printing.Go(func() { sayLines(from, w.say) })
+	printing.Go(func() { SayLines(from, w.say) })
 	defer context.AfterFunc(ctx, func() { _ = lifeline.Close() })() // Wait closes it too
 	_ = json.NewEncoder(lifeline).Encode(o)                         // the exit code tells of a failure
 	ended := make(chan error, 1)
@@ -172,8 +172,8 @@ func awaitEnd(ended <-chan error) error {
 // The command would show it escaped, like any other control character.
 var colorCode = lazyregexp.New(`\x1b\[[0-9;]*m`)
 
-// sayLines shows only the last state of a line that a progress bar has overwritten.
-func sayLines(output io.Reader, say func(string)) {
+// SayLines shows only the last state of a line that a progress bar has overwritten.
+func SayLines(output io.Reader, say func(string)) {
 	lines := bufio.NewReaderSize(output, maxLine)
 	for {
 		line, _, err := lines.ReadLine()

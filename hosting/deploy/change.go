@@ -64,13 +64,20 @@ func (a *Application) Try(ctx context.Context, next *spec.ReleaseRecord, how con
 	if err := stage(ctx, a, next, how); err != nil {
 		return Outcome{}, err
 	}
-	if err := a.snapshot(ctx, next); err != nil {
+	if err := saveAndPrepare(ctx, a, next); err != nil {
 		return Outcome{}, err
 	}
-	if err := a.prepareFiles(ctx, next); err != nil { // they would only swell the snapshot
-		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
-	}
 	return a.run(ctx, next, next.Named(), how)
+}
+
+func saveAndPrepare(ctx context.Context, a *Application, next *spec.ReleaseRecord) error {
+	if err := a.snapshot(ctx, next); err != nil {
+		return err
+	}
+	if err := a.prepareFiles(ctx, next); err != nil { // they would only swell the snapshot
+		return fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
+	}
+	return nil
 }
 
 // stage builds and stores a release, and gets its images.

@@ -124,7 +124,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err := (picker{a}).guardIgnored(&appSpec, r); err != nil {
 		return nil, err
 	}
-	if err := chooseMigration(a, &appSpec, &offered); err != nil {
+	if err := cmp.Or(chooseMigration(a, &appSpec, &offered), chooseLiveMigration(a, &appSpec, r)); err != nil {
 		return nil, err
 	}
 	next := &spec.ReleaseRecord{Spec: appSpec, Commit: r.Commit}

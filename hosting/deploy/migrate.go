@@ -58,6 +58,9 @@ func Deploy(ctx context.Context, a *Application, next *spec.ReleaseRecord, how c
 	if err := stage(ctx, a, next, how); err != nil {
 		return Outcome{}, err
 	}
+	if MigratesLive(a, next) {
+		return migrateLive(ctx, a, next, how)
+	}
 	if err := a.prepareFiles(ctx, next); err != nil {
 		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/hosting/remote"
 	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/human"
@@ -40,6 +41,8 @@ type Colony struct {
 	Rows RowSaver
 	// Builder runs the builds. A command without one can make only releases that need none.
 	Builder build.Machine
+	// Run is remote.Client.Run. Only a live migration needs it.
+	Run func(context.Context, remote.Command, remote.Streams) (code int, _ error)
 	// Print is compose.App.Print. It may be nil.
 	Print func(app compose.App, ctx context.Context, dir string) ([]byte, error)
 }

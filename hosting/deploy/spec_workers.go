@@ -10,6 +10,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // These keep a release's record small.
@@ -88,15 +89,15 @@ func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
 	maps.Copy(all, r.Workers)
 	maps.DeleteFunc(all, func(_, line string) bool { return strings.TrimSpace(line) == "" })
 	s.Workers = nil
-	switch {
-	case len(all) == 0:
-		return nil
+	switch err := chooseScale(a, s, all, r.Scale); {
+	case err != nil, len(all) == 0:
+		return err
 	case s.Kind == spec.StaticApp:
 		return refusal("static files cannot have a worker; leave --worker out, or add a job: honeyant help jobs")
 	case s.Kind == spec.ComposeApp && !s.Dockerfile:
 		return refusal("a Compose project has its workers in its file; add a service there, and leave --worker out")
 	case len(all) > maxWorkers:
-		return refusal("an application can have %d workers; let one of them start several processes", maxWorkers)
+		return refusal("an application can have %d workers; run several of one with --scale", maxWorkers)
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if err := checkWorker(s, name, all[name], r); err != nil {
@@ -108,6 +109,28 @@ func chooseWorkers(a *Application, s *spec.AppSpec, r *source.Request) error {
 	}
 	s.Workers = all
 	return nil
+}
+
+// chooseScale forgets the number of a worker that is removed.
+func chooseScale(a *Application, s *spec.AppSpec, workers map[string]string, asked map[string]int) error {
+	for _, name := range slices.Sorted(maps.Keys(asked)) {
+		switch {
+		case workers[name] == "" && name == "web":
+			return refusal("--scale is for workers. To run the site's program several times, give --copies %d", asked[name])
+		case workers[name] == "":
+			return refusal("--scale names %q, which is none of its workers; see: honeyant help workers", name)
+		}
+	}
+	all := map[string]int{}
+	maps.Copy(all, s.Scale)
+	maps.Copy(all, asked)
+	maps.DeleteFunc(all, func(name string, count int) bool { return count <= 1 || workers[name] == "" })
+	s.Scale = nil
+	if len(all) == 0 {
+		return nil
+	}
+	s.Scale = all
+	return a.needLevel(feature.RunsInCopies, "--scale")
 }
 
 func checkWorker(s *spec.AppSpec, name, line string, r *source.Request) error {

@@ -104,3 +104,27 @@ func TestOneOffLinesDoNotRunUnlessTheyAreWorkersAlready(t *testing.T) {
 		r.says("does not start the Procfile's console and db-seed")
 	})
 }
+
+func TestAWorkerRunsAsOftenAsAsked(t *testing.T) {
+	r := newRigForCopies(t)
+	runs := func(out Outcome, want string) {
+		t.Helper()
+		var names []string
+		for _, w := range out.Release.Workers() {
+			r.ok(w.JobID.Check())
+			names = append(names, w.Name)
+		}
+		if got := fmt.Sprint(names); got != want {
+			t.Errorf("it runs %s, want %s", got, want)
+		}
+	}
+	const files = "Procfile=web:␣sh␣serve;mail:␣sh␣mail;feed:␣sh␣feed"
+	r.deploy(files, source.Request{Sites: php.Sites})
+	r.refuses(files, source.Request{Scale: map[string]int{"web": 2}}, "give --copies 2")
+	r.refuses(files, source.Request{Scale: map[string]int{"post": 2}}, "none of its workers")
+	runs(r.deploy(files, source.Request{Scale: map[string]int{"mail": 3}}), "[feed mail mail.2 mail.3]")
+	runs(r.deploy(files, source.Request{Scale: map[string]int{"feed": 2}}), "[feed feed.2 mail mail.2 mail.3]")
+	runs(r.deploy(files, source.Request{Scale: map[string]int{"mail": 1}}), "[feed feed.2 mail]")
+	r.deploy("Procfile=web:␣sh␣serve", source.Request{})
+	runs(r.deploy(files, source.Request{}), "[feed mail]")
+}

@@ -5,6 +5,7 @@ package isolation
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,6 +24,8 @@ import (
 
 // Argument is the command of this program that calls Exec. The user's ID and a command follow it.
 const Argument = "in-envelope"
+
+const viewVariable = "HONEYANT_VIEW"
 
 var tmpDirs = []string{"/tmp", "/var/tmp"}
 
@@ -54,6 +57,30 @@ func (e Sandbox) Line() []string {
 	return []string{proc.Of(os.Getpid()).Program(), Argument, "--", fmt.Sprint(e.UID)}
 }
 
+// viewed is what viewVariable holds.
+type viewed struct {
+	Sandbox
+	View *View
+}
+
+// Variable returns the NAME=VALUE with which Line also enters a view.
+func (e Sandbox) Variable(v View) string {
+	text, _ := json.Marshal(viewed{e, &v}) // strings and numbers cannot fail
+	return viewVariable + "=" + string(text)
+}
+
+func (v viewed) enter() error {
+	if text, found := os.LookupEnv(viewVariable); found {
+		if err := errors.Join(json.Unmarshal([]byte(text), &v), os.Unsetenv(viewVariable)); err != nil {
+			return err
+		}
+	}
+	if err := v.Sandbox.Enter(); err != nil || v.View == nil {
+		return err
+	}
+	return v.View.Enter()
+}
+
 // Exec carries out Line. It returns only with an error.
 func Exec(uid uint32, args []string) error {
 	runtime.LockOSThread() // it gets the namespace, and only it survives the exec
@@ -61,7 +88,7 @@ func Exec(uid uint32, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := (Sandbox{UID: uid, OwnTmp: true}).Enter(); err != nil {
+	if err := (viewed{Sandbox: Sandbox{UID: uid, OwnTmp: true}}).enter(); err != nil {
 		return err
 	}
 	if err := errors.Join(syscall.Setgid(int(uid)), syscall.Setuid(int(uid))); err != nil {

@@ -62,7 +62,7 @@ func (v View) Enter() error {
 			return err
 		}
 	}
-	return errors.Join(closeLocalDisks(), os.Chdir(v.Dir))
+	return errors.Join(closeLocalDisks(v.Dir), os.Chdir(v.Dir))
 }
 
 // Holds reports whether a process still has the view. It loses a directory that was replaced.
@@ -147,8 +147,9 @@ func makeReadOnly(point string) error {
 	return nil
 }
 
-// closeLocalDisks keeps a copy from storing data that would be lost with its machine.
-func closeLocalDisks() error {
+// closeLocalDisks keeps a copy from storing data that would be lost with its machine. It
+// leaves the mounts of the view as they are.
+func closeLocalDisks(view string) error {
 	for _, dir := range scratchDirs { // as a mount of its own, each stays writable
 		if err := unix.Mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""); err != nil && err != unix.ENOENT {
 			return &os.PathError{Op: "mount", Path: dir, Err: err}
@@ -157,7 +158,7 @@ func closeLocalDisks() error {
 	all, err := proc.ThisThread.Mounts()
 	isLocal := map[string]bool{}
 	for _, m := range all { // the last one at a path covers the others
-		isLocal[m.Point] = m.IsLocal() && !m.ReadOnly && !spec.KeyWithin(m.Point, scratchDirs...)
+		isLocal[m.Point] = m.IsLocal() && !m.ReadOnly && !spec.KeyWithin(m.Point, scratchDirs...) && !spec.KeyWithin(m.Point, view)
 	}
 	for point, local := range isLocal {
 		if !local {

@@ -102,7 +102,7 @@ func (c *Client) machines(ctx context.Context) (all []machine, _ error) {
 	return all, err
 }
 
-// Run runs a command on the machine that runs its service. For an application without one, any
+// Run runs a command on the machine that runs its service. If an application runs anywhere, any
 // machine that allows services will do, and this one is preferred. It returns the exit code as a
 // shell reports it. The command is killed when ctx ends.
 func (c *Client) Run(ctx context.Context, command Command, s Streams) (code int, _ error) {
@@ -149,11 +149,11 @@ func (c *Client) places(ctx context.Context, command Command) ([]machine, error)
 	if err != nil {
 		return nil, err
 	}
-	if !d.owned {
+	if !d.placed {
 		all = slices.DeleteFunc(all, func(m machine) bool { return !m.up || !m.Services })
 		return slices.Insert(all, 0, machine{name: "this machine"}), nil
 	}
-	owner, err := d.owner(ctx, c.Colony)
+	owner, err := PlaceOf(ctx, c.Colony, &d.Service)
 	if err != nil {
 		return nil, err
 	}

@@ -52,6 +52,8 @@ type Host struct {
 	Consent func() (spec.AllowedRoles, <-chan struct{}) // see spec.Reporter
 	Mount   func() string                               // "" if there is none
 	Systemd bool                                        // this process is honeyant.service
+	// Unpack returns where this machine's own disk has a release. Only Target.Next needs it.
+	Unpack func(ctx context.Context, r spec.Release, uid uint32) (dir string, _ error)
 }
 
 // Command returns a command that has yet to get its streams. It has a session of its own, and its
@@ -101,7 +103,22 @@ func (h *Host) entrance(ctx context.Context, c Command) (*entrance, error) {
 	case d.Release.App != "":
 		err = e.enterApp(ctx, h.Colony, d.Release)
 	}
+	if err == nil && c.Next != 0 {
+		err = h.showNext(ctx, e, &d)
+	}
 	return e, err
+}
+
+// showNext gives a command the files of a release that the colony's directory does not have yet.
+func (h *Host) showNext(ctx context.Context, e *entrance, d *definition) (err error) {
+	if e.view == nil || h.Unpack == nil {
+		return failure(honeyant.Invalid, "release %d of %s has no copies, so it cannot run beside the live one", d.Release.Number, d.Release.App)
+	}
+	e.view.Files, err = h.Unpack(ctx, d.Release, d.UID)
+	if err == nil {
+		e.args = isolation.WithShell(e.args)
+	}
+	return err
 }
 
 func (e *entrance) enterApp(ctx context.Context, colony registry.Client, named spec.Release) error {
@@ -110,6 +127,9 @@ func (e *entrance) enterApp(ctx context.Context, colony registry.Client, named s
 		return err
 	}
 	e.envelope = isolation.Of(&app, e.mount)
+	if named.Copies != 0 {
+		e.view = new(isolation.ViewOf(&app, e.mount, e.mount+e.path))
+	}
 	own, err := isolation.Provide(ctx, colony, named)
 	maps.Copy(e.env, own)
 	if err != nil || e.user == nil || e.user.Uid == 0 { // root runs no program of the release unasked
@@ -121,10 +141,10 @@ func (e *entrance) enterApp(ctx context.Context, colony registry.Client, named s
 }
 
 func (h *Host) checkOwner(ctx context.Context, d *definition) error {
-	if !d.owned {
+	if !d.placed {
 		return nil
 	}
-	owner, err := d.owner(ctx, h.Colony)
+	owner, err := PlaceOf(ctx, h.Colony, &d.Service)
 	if err == nil && owner != h.Self {
 		return failure(honeyant.Conflict, "%s does not run there now; try again", d.Path)
 	}
@@ -136,6 +156,7 @@ type entrance struct {
 	mount, path string
 	user        *syscall.Credential // nil: the daemon's
 	envelope    isolation.Sandbox
+	view        *isolation.View // of an application in copies
 	env         map[string]string
 	steps       []string // for the shell
 	args        []string
@@ -230,7 +251,7 @@ func (e *entrance) lastSteps() (lines []string) {
 func (e *entrance) command(ctx context.Context, systemd bool) *exec.Cmd {
 	line := []string{"/bin/sh", "-c", `eval "$` + scriptVariable + `"`, "honeyant"}
 	user, unit := e.user, "honeyant-exec-"+rand.Text()+".scope"
-	enters := user != nil && e.envelope.OwnTmp && (systemd || e.envelope.Holds())
+	enters := user != nil && (e.view != nil || e.envelope.OwnTmp && (systemd || e.envelope.Holds()))
 	if enters {
 		line = append(e.envelope.Line(), line...)
 	}
@@ -243,6 +264,9 @@ func (e *entrance) command(ctx context.Context, systemd bool) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Dir = "/"
 	cmd.Env = []string{"PATH=" + cmp.Or(os.Getenv("PATH"), isolation.DefaultPath), "LANG=C.UTF-8", scriptVariable + "=" + e.script()}
+	if e.view != nil {
+		cmd.Env = append(cmd.Env, e.envelope.Variable(*e.view))
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: user}
 	cmd.Cancel = func() error {
 		endProcesses(cmd.Process.Pid, e.mark)

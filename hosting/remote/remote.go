@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 )
@@ -22,6 +23,8 @@ import (
 type Target struct {
 	App  string `json:"app,omitempty"`
 	Path string `json:"path,omitempty"` // of the service's directory, from the volume's root
+	// Next is a stored release in copies, which need not be live. A migration runs with its files.
+	Next int `json:"next,omitempty"`
 	// Worker lets a command start before the end of a deploy that migrates, whose trial awaits it.
 	Worker bool `json:"-"`
 }
@@ -82,7 +85,7 @@ type outcome struct {
 // definition is how a Target runs now.
 type definition struct {
 	spec.Service      // for a site, only its directory, its user and its release
-	owned        bool // it is a service, so only one machine can change its directory
+	placed       bool // only one machine can run a command in it; see PlaceOf
 }
 
 func failure(kind honeyant.Kind, format string, args ...any) error {
@@ -102,17 +105,20 @@ func (t Target) define(ctx context.Context, colony registry.Client) (d definitio
 			return d, err
 		}
 	}
+	if t.Next != 0 {
+		return defineStored(ctx, colony, app, t.Next)
+	}
 	all, err := spec.ListLiveApps(ctx, colony)
 	live, found := all[t.App]
 	switch {
 	case !found && err != nil:
 		return d, err
 	case !found && app.Worked == 0 && app.Last != 0:
-		return defineFailed(ctx, colony, app)
+		return defineStored(ctx, colony, app, app.Last)
 	case !found, live.Release.Paused:
 		return d, failure(honeyant.NotExist, "%s has no live release now; see: honeyant app ls %[1]s", t.App)
 	case live.Service != nil:
-		return definition{*live.Service, true}, nil
+		return definition{*live.Service, !live.RunsAnywhere()}, nil
 	}
 	d.Path = spec.AppDir(t.App)
 	d.Release = live.Release
@@ -131,9 +137,9 @@ func checkNoMigration(ctx context.Context, colony registry.Client, app string) e
 	return err
 }
 
-// defineFailed returns the last release of an application that has never worked.
-func defineFailed(ctx context.Context, colony registry.Client, app spec.App) (d definition, _ error) {
-	r, err := spec.LoadRelease(ctx, colony, app.Name, app.Last)
+// defineStored is for a release that no definition names, such as a first one that has failed.
+func defineStored(ctx context.Context, colony registry.Client, app spec.App, number int) (d definition, _ error) {
+	r, err := spec.LoadRelease(ctx, colony, app.Name, number)
 	if err != nil {
 		return d, err
 	}
@@ -153,12 +159,30 @@ func defineService(ctx context.Context, colony registry.Client, path string) (d 
 	if stored.Version == 0 {
 		return d, failure(honeyant.NotExist, "the colony has no service in %s; see: honeyant service ls", path)
 	}
-	d.owned = true
-	return d, json.Unmarshal(stored.Value, &d.Service)
+	err = json.Unmarshal(stored.Value, &d.Service)
+	d.placed = !spec.LiveApp{Service: &d.Service}.RunsAnywhere()
+	return d, err
 }
 
-// owner returns the machine that runs a service, or 0.
-func (d *definition) owner(ctx context.Context, colony registry.Client) (id honeyant.NodeID, err error) {
-	err = spec.ServiceOwnerMethod.Call(ctx, colony.Call, d.Path, &id)
-	return id, err
+// PlaceOf returns the machine that runs a service, or 0. Among copies it is always the first one,
+// so that a job finds what its last run has left in that container.
+func PlaceOf(ctx context.Context, colony registry.Client, s *spec.Service) (place honeyant.NodeID, err error) {
+	if !s.Release.InCopies() {
+		err = spec.ServiceOwnerMethod.Call(ctx, colony.Call, s.Path, &place)
+		return place, err
+	}
+	var board []api.ServiceStatus
+	err = api.ServiceListMethod.Query(ctx, colony.Call, &board)
+	for _, status := range board {
+		if status.Copies == nil {
+			continue
+		}
+		for _, c := range status.Copies.Of(s.Release) {
+			id, _ := honeyant.ParseNodeID(c.Node) // the leader has written it
+			if c.Answers() && (place == 0 || id < place) {
+				place = id
+			}
+		}
+	}
+	return place, err
 }

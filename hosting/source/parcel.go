@@ -73,8 +73,11 @@ type Request struct {
 	// Migrate is the line of a migration, or "" to have none. MigrateIn is its container.
 	Migrate   *string `json:"migrate,omitempty"`
 	MigrateIn string  `json:"migrate_in,omitempty"`
+	// MigrateLive lets the migration run beside the copies.
+	MigrateLive *bool `json:"migrate_live,omitempty"`
 	// Workers has command lines by name. An empty one removes that worker.
 	Workers map[string]string `json:"workers,omitempty"`
+	Scale   map[string]int    `json:"scale,omitempty"` // see spec.AppSpec
 
 	// Compose has the files of such a project by their names, which are needed before all others.
 	Compose map[string][]byte `json:"compose,omitempty"`

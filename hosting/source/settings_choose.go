@@ -73,7 +73,7 @@ func hasItem(key string, items []string, wanted string) bool {
 // itemID is the same for two items of a list that are about the same thing.
 func itemID(key, item string) string {
 	switch key {
-	case "worker", "header":
+	case "worker", "scale", "header":
 		name, _, _ := strings.Cut(item, separators[key][:1])
 		return strings.ToLower(strings.TrimSpace(name))
 	case "site":
@@ -250,7 +250,7 @@ func (c *Chosen) Lacks(remembered Section) (lacking Section) {
 		switch {
 		case c.Typed.Has(s.Key):
 			continue
-		case slices.Contains([]string{"site", "worker", "header", "publish", "data", "code", "exclude", "include"}, s.Key):
+		case slices.Contains([]string{"site", "worker", "scale", "header", "publish", "data", "code", "exclude", "include"}, s.Key):
 			s.Values = slices.DeleteFunc(slices.Clone(s.Values), func(item string) bool {
 				return c.Lists(s.Key, item) || s.Key == "site" && hasItem(s.Key, c.FromFile.sites(), item) || s.Key == "include" && c.Lists("exclude", "!"+item)
 			})

@@ -31,7 +31,7 @@ const (
 )
 
 // separators join the name and the value of an item, which YAML may have as a pair.
-var separators = map[string]string{"worker": "=", "header": ": "}
+var separators = map[string]string{"worker": "=", "scale": "=", "header": ": "}
 
 // SecretKeys are where people would put variables.
 var SecretKeys = []string{"env", "env-file", "environment", "secrets"}

@@ -76,6 +76,8 @@ func SettingsOf(app spec.App, s spec.AppSpec, mount string) (all Section) {
 		add("migrate-in", s.Migration.Container)
 		add("worker", workerItems(s.Workers)...)
 	}
+	addIf(s.Migration.Live, "migrate-live", "true")
+	add("scale", workerItems(s.Scale)...)
 	add("check", s.Checks...)
 	addIf(s.DotEnv || isProject && !s.InPlace, "dotenv", strconv.FormatBool(s.DotEnv))
 	for _, flag := range spec.LooseFlags(&app, &s) {
@@ -100,9 +102,9 @@ func taggedSettings(s spec.AppSpec) (all Section) {
 	return all
 }
 
-func workerItems(workers map[string]string) (items []string) {
-	for name, line := range workers {
-		items = append(items, name+"="+line)
+func workerItems[T any](workers map[string]T) (items []string) {
+	for name, value := range workers {
+		items = append(items, fmt.Sprint(name, "=", value))
 	}
 	slices.Sort(items)
 	return items
@@ -121,7 +123,7 @@ func splitPatterns(lines []string) (excluded, included []string) {
 
 // IsPlain reports whether a setting has only names or paths, and so no secret.
 func (s Setting) IsPlain() bool {
-	return slices.Contains([]string{"name", "site", "db", "login", "data", "code", "exclude", "include"}, s.Key)
+	return slices.Contains([]string{"name", "site", "db", "login", "scale", "data", "code", "exclude", "include"}, s.Key)
 }
 
 // HasSecret reports whether a setting looks as if it had a password, or has the value of a variable
