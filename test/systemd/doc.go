@@ -42,6 +42,8 @@
 //   - `secrets`: Keys and dumps lie in a static and a PHP site, and a job writes another dump. The
 //     visitor must get none of them.
 //   - `compose`: A project's `.env` is edited. The visitor must get the new value.
+//   - `tally`: A small program in three copies takes the rounds `update`, `bad-crash` and `kill` of
+//     the suite on copies.
 //   - `life`: An application with `--db` gets an update, a bad one, new variables, a job and both
 //     rollbacks. Then commands are killed, and so is the leader. The visitor must get the right
 //     release, user and variables, and rows and files of one moment.
@@ -94,4 +96,20 @@
 //   - `replace`: After `up --replace`, the new machine runs each service, and an update works.
 //   - `disaster`: All machines are lost, and one new machine restores the far copy from a bucket.
 //     Each program comes back by itself, and a rollback works.
+//
+// # Copies
+//
+// `make suite NAME=copies` keeps visitors at each gateway of a colony of three. APPS chooses among
+// `django`, which writes rows and uploads, and `dockerfile`, which writes into a volume. SEED sets
+// the order of the rounds, the victims, and the machine that takes each deploy. DEPLOYS ends the
+// run after so many. ROUNDS chooses among these:
+//
+//   - `update`: A good release, eleven times.
+//   - `bad-errors`, `bad-crash`, `bad-hang`, `bad-check`, `bad-port`: A release answers with 500,
+//     exits at its start, never answers, fails at the path of `--check`, or takes another port.
+//   - `migration`, `live-migration`: Django gets a column, without and with `--migrate-live`. The
+//     Dockerfile pauses both times.
+//   - `kill`: The processes of one copy get SIGKILL.
+//   - `cut-off`: A machine loses the others but not its visitors, and misses a deploy.
+//   - `power`: The database's machine loses power, and misses a deploy.
 package systemd

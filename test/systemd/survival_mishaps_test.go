@@ -71,20 +71,22 @@ func (s *survival) closePort(random *rand.Rand) {
 	m.ClosePort(false)
 }
 
-// cutOff parts a machine from the others, but not from the visitors.
 func (s *survival) cutOff(random *rand.Rand) {
-	m := s.places[s.anyOwner(random)]
-	part := func(lost bool) {
-		for _, other := range s.places {
-			if other != m {
-				m.Lose(other, lost)
-				other.Lose(m, lost)
-			}
+	place := s.anyOwner(random)
+	s.part(place, true)
+	s.endure()
+	s.part(place, false)
+}
+
+// part cuts a machine off from the others, but not from the visitors, or joins it again.
+func (s *survival) part(place int, lost bool) {
+	m := s.places[place]
+	for _, other := range s.places {
+		if other != m {
+			m.Lose(other, lost)
+			other.Lose(m, lost)
 		}
 	}
-	part(true)
-	s.endure()
-	part(false)
 }
 
 func (s *survival) cutOneWay(random *rand.Rand) {

@@ -44,6 +44,7 @@ func TestWeek(t *testing.T) {
 		{"secrets", w.plantSecrets},
 		{"compose", w.editDotEnv},
 		{"dockerfile", w.runDockerfile},
+		{"tally", w.runInCopies},
 		{"life", w.liveALife},
 		{"careless", w.beCareless},
 		{"colonies", w.foundSecondColony},
