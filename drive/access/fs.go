@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/honeyant/honeyant/api/fileapi"
+	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
@@ -87,8 +88,7 @@ func (s *Site) openLocal(name string) (fs.File, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		stored := Earlier(s.Context, s.view, name)
 		if stored != "" {
-			f, err = os.Open(stored)
-			return unlessHidden(f, false, err)
+			return manifest.OpenStored(stored)
 		}
 	}
 	if err != nil {

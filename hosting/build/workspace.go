@@ -158,7 +158,7 @@ func (w *Workspace) Close() error {
 }
 
 // Fill copies the sources from a store. Nothing but root can reach the workspace yet.
-func (w *Workspace) Fill(ctx context.Context, store *os.Root, sources []manifest.Entry) error {
+func (w *Workspace) Fill(ctx context.Context, store fs.FS, sources []manifest.Entry) error {
 	if err := w.checkRoom(sizeOf(sources)); err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (w *Workspace) Fill(ctx context.Context, store *os.Root, sources []manifest
 	return nil
 }
 
-func (w *Workspace) copyIn(store *os.Root, e manifest.Entry) error {
+func (w *Workspace) copyIn(store fs.FS, e manifest.Entry) error {
 	from, err := store.Open(e.Sum)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("the release lacks %s; deploy again", e.Path)

@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/honeyant/honeyant"
@@ -143,7 +144,7 @@ func (b *builder) fill(ctx context.Context, w *build.Workspace, sources *manifes
 		}
 		entries = append(without(entries, spec.Paths{source.EnvFile: true}), live)
 	}
-	if err := w.Fill(ctx, b.files.Store.Root, entries); err != nil {
+	if err := w.Fill(ctx, b.files.Store, entries); err != nil {
 		return err
 	}
 	for _, e := range entries { // Fill has checked their sums
@@ -164,24 +165,12 @@ func (b *builder) putContents(ctx context.Context, w *build.Workspace, m *manife
 	if len(wanted) > 0 {
 		b.Say(fmt.Sprintf("Storing %s of the build, %s...", countFiles(len(wanted)), human.Size(size)))
 	}
-	for _, e := range wanted {
+	return b.putAll(b.files.Store, b.next.Spec.Kind, wanted, func(e manifest.Entry) (io.ReadCloser, error) {
 		if err := ctx.Err(); err != nil {
-			return err
+			return nil, err
 		}
-		if err := putBuilt(b.files.Store, w, e); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func putBuilt(store release.Store, w *build.Workspace, e manifest.Entry) error {
-	f, err := w.Open(e.Path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return store.Put(e, f)
+		return w.Open(e.Path)
+	})
 }
 
 func (b *builder) putManifest(shared *manifest.Manifest, stored map[string]bool) error {

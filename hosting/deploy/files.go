@@ -17,6 +17,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
 	"github.com/honeyant/honeyant/internal/human"
 )
 
@@ -55,7 +56,7 @@ func (a *Application) Receive(ctx context.Context, next *spec.ReleaseRecord, r *
 		if err := (sealer{a}).storeDotEnv(ctx, tree.Store, m, stored); err != nil {
 			return err
 		}
-		if err := a.fetch(tree.Store, m, r.Manifest, stored, ask); err != nil {
+		if err := a.fetch(tree.Store, next.Spec.Kind, m, r.Manifest, stored, ask); err != nil {
 			return err
 		}
 		if err := guardCopy(ctx, a, tree.Store, before, m); err != nil {
@@ -218,16 +219,17 @@ func listPaths(paths []string) string {
 }
 
 // fetch gets the contents that m needs from the offered ones.
-func (a *Application) fetch(store release.Store, m, offered *manifest.Manifest, stored map[string]bool, ask Asker) error {
+func (a *Application) fetch(store release.Store, kind spec.AppKind, m, offered *manifest.Manifest, stored map[string]bool, ask Asker) error {
 	needed := map[manifest.Entry]bool{}
 	for _, e := range m.Entries {
 		needed[e] = true
 	}
 	var wanted []int
+	var entries []manifest.Entry
 	var size int64
 	for i, e := range offered.Entries {
 		if needed[e] && e.Sum != "" && !stored[e.Sum] && !store.HasLarge(e) {
-			wanted = append(wanted, i)
+			wanted, entries = append(wanted, i), append(entries, e)
 			size += e.Size
 			stored[e.Sum] = true
 		}
@@ -239,12 +241,12 @@ func (a *Application) fetch(store release.Store, m, offered *manifest.Manifest, 
 	if err != nil {
 		return err
 	}
-	for _, i := range wanted {
-		if err := store.Put(offered.Entries[i], contents); err != nil {
-			return err
-		}
-	}
-	return nil
+	return a.putAll(store, kind, entries, func(manifest.Entry) (io.ReadCloser, error) { return io.NopCloser(contents), nil })
+}
+
+// putAll makes no packs for a Compose project, since Compose reads its files in the store.
+func (c *Colony) putAll(store release.Store, kind spec.AppKind, entries []manifest.Entry, open release.Opener) error {
+	return store.PutAll(entries, open, c.Level >= feature.ReleasePacks && kind != spec.ComposeApp)
 }
 
 // difference counts the files and links that are new, changed or gone.

@@ -113,7 +113,7 @@ func damagedList(err error) error {
 }
 
 func (s Store) manifestText(sum string) ([]byte, error) {
-	f, err := s.Open(sum)
+	f, err := s.Root.Open(sum)
 	if err != nil {
 		return nil, fmt.Errorf("the list of a release's files is missing; deploy again: %w", err)
 	}

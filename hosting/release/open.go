@@ -19,10 +19,11 @@ func Open(mount, app string, uid uint32) (_ *Tree, err error) {
 	if err != nil {
 		return nil, err
 	}
-	t.Store.Root, err = openBelow(mount, spec.StoreDir(app))
+	store, err := openBelow(mount, spec.StoreDir(app))
 	if err != nil {
 		return nil, errors.Join(err, t.Dir.Close())
 	}
+	t.Store = storeAt(store)
 	return t, nil
 }
 

@@ -16,7 +16,7 @@ import (
 // SnapshotDir is an application's directory in a snapshot.
 type SnapshotDir struct {
 	Dir   *os.Root
-	store *os.Root // nil if the snapshot has only the directory
+	store Store // its Root is nil if the snapshot has only the directory
 }
 
 // OpenPast takes the directory in which a snapshot has the colony's root.
@@ -29,23 +29,23 @@ func OpenPast(top, app string) (*SnapshotDir, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(err, dir.Close())
 	}
-	return &SnapshotDir{dir, store}, nil
+	return &SnapshotDir{dir, storeAt(store)}, nil
 }
 
 // Close closes its directories.
 func (p *SnapshotDir) Close() {
 	_ = p.Dir.Close() // both were only read
-	if p.store != nil {
+	if p.store.Root != nil {
 		_ = p.store.Close()
 	}
 }
 
 // HasStored reports whether the snapshot's store has a manifest, so that a deploy has made it.
 func (p *SnapshotDir) HasStored(sum string) bool {
-	if p.store == nil {
+	if p.store.Root == nil {
 		return false
 	}
-	_, err := Store{Root: p.store}.Manifest(sum)
+	_, err := p.store.Manifest(sum)
 	return err == nil
 }
 
@@ -68,8 +68,8 @@ func (p *SnapshotDir) Revive(ctx context.Context, m *manifest.Manifest, into Sto
 			continue
 		}
 		found, err := copyIfSame(p.Dir, e.Path, e, into)
-		if !found && err == nil && p.store != nil {
-			found, err = copyIfSame(p.store, e.Sum, e, into)
+		if !found && err == nil && p.store.Root != nil {
+			found, err = p.copyStored(e, into)
 		}
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return nil, err
@@ -80,6 +80,17 @@ func (p *SnapshotDir) Revive(ctx context.Context, m *manifest.Manifest, into Sto
 		}
 	}
 	return missing, nil
+}
+
+func (p *SnapshotDir) copyStored(e entry, into Store) (same bool, _ error) {
+	if same, err := copyIfSame(p.store.Root, e.Sum, e, into); same || err != nil {
+		return same, err
+	}
+	content, err := p.store.contents.OpenPacked(e.Sum)
+	if err != nil { // then it counts as missing
+		return false, nil
+	}
+	return true, into.Put(e, content)
 }
 
 func copyIfSame(dir *os.Root, name string, e entry, into Store) (same bool, _ error) {

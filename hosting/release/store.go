@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 
 	"github.com/honeyant/honeyant/api/door"
@@ -15,12 +16,31 @@ import (
 // largeFile is the size above which a file passes through no memory, and is worth a rename.
 const largeFile = 1 << 20
 
+// part is the name of a file that is not whole yet.
+const part = "part"
+
 // Store has each content once, named by its sum. Manifests are such files too. A small file is
-// known to be whole only if a release names it.
+// known to be whole only if a release names it. Many small contents share a pack (packs.go).
 type Store struct {
 	*os.Root
 	// Decoded may be shared with other Stores. It may be nil.
 	Decoded *Decoded
+
+	contents *manifest.Contents
+}
+
+func storeAt(root *os.Root) Store { return Store{Root: root, contents: manifest.ContentsOf(root)} }
+
+// Open returns a content or another file. It is an *os.File unless the content is packed.
+func (s Store) Open(name string) (fs.File, error) { return s.contents.Open(name) }
+
+// ReadFile reads what Open returns.
+func (s Store) ReadFile(name string) ([]byte, error) { return fs.ReadFile(s.contents, name) }
+
+// Close closes its directory and its packs.
+func (s Store) Close() error {
+	s.contents.Close()
+	return s.Root.Close()
 }
 
 // HasLarge reports whether an earlier deploy has left a large file, even one that was cut off.
@@ -42,30 +62,43 @@ func (s Store) Put(e manifest.Entry, from io.Reader) error {
 		}
 		return s.WriteFile(e.Sum, content.Bytes(), 0o600)
 	}
-	const part = "part"
+	return s.putWhole(e.Sum, func(f io.Writer) error { return verify(e, io.TeeReader(from, f)) })
+}
+
+// putWhole gives a file its name only when its bytes are durable.
+func (s Store) putWhole(name string, fill func(io.Writer) error) error {
 	f, err := s.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	err = verify(e, io.TeeReader(from, f))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(fill(f), f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, s.Remove(part))
 	}
-	return s.Rename(part, e.Sum)
+	return s.Rename(part, name)
 }
 
 func verify(e manifest.Entry, content io.Reader) error {
 	sum, _, err := manifest.Digest(content)
 	if err == nil && sum != e.Sum {
-		return fmt.Errorf("%s has changed during the deploy, or has not arrived whole; deploy again", e.Path)
+		return notWhole(e)
 	}
 	return err
 }
 
-// Names lists the store. ReadDir would also ask the mount for each entry's attributes, as it does
-// in any os.Root.
+func notWhole(e manifest.Entry) error {
+	return fmt.Errorf("%s has changed during the deploy, or has not arrived whole; deploy again", e.Path)
+}
+
+// Names lists the store, with the sums of the packed contents.
 func (s Store) Names() ([]string, error) {
-	dir, err := s.Open(".")
+	names, err := s.fileNames()
+	packed, unread := s.contents.Sums()
+	return append(names, packed...), errors.Join(err, unread)
+}
+
+// fileNames uses no ReadDir, which in an os.Root would ask the mount for each entry's attributes.
+func (s Store) fileNames() ([]string, error) {
+	dir, err := s.Root.Open(".")
 	if err != nil {
 		return nil, err
 	}
@@ -73,10 +106,10 @@ func (s Store) Names() ([]string, error) {
 	return dir.Readdirnames(0)
 }
 
-// Prune deletes all contents but those that are named.
+// Prune deletes the contents that are not named. Those in a pack stay while half of it is needed.
 func (s Store) Prune(keep map[string]bool) error {
-	names, err := s.Names()
-	dir, unopened := s.Open(".")
+	names, err := s.fileNames()
+	dir, unopened := s.Root.Open(".")
 	if unopened != nil {
 		return unopened
 	}
@@ -88,7 +121,7 @@ func (s Store) Prune(keep map[string]bool) error {
 			}
 		}
 	})
-	return errors.Join(err, dir.Sync())
+	return errors.Join(err, dir.Sync(), s.prunePacks(keep))
 }
 
 // Durably returns once all that work has written below a directory would outlive this machine.

@@ -20,7 +20,6 @@ import (
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/hosting/release"
-	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/firewall"
 	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
@@ -131,8 +130,7 @@ func outline(s *Service, root string, files *manifest.Manifest) error {
 		return err
 	}
 	defer dir.Close()
-	store := strings.TrimSuffix(s.Dir, s.Path) + spec.StoreDir(s.Release.App)
-	return source.Outline(dir, files.Entries, func(e manifest.Entry) error { return dir.Symlink(store+"/"+e.Sum, e.Path) })
+	return release.Outline(dir, strings.TrimSuffix(s.Dir, s.Path)+spec.StoreDir(s.Release.App), files.Entries)
 }
 
 // readProject also gives an application the machine's Compose, and the variables of containers.

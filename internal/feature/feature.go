@@ -122,5 +122,7 @@ const (
 
 	RunsInCopies = 9 // several machines may run an application at once
 
+	ReleasePacks = 9 // an application's store may keep small contents in packs
+
 	InnerRoots = 9 // a mount may show a directory below the root of its FUSE connection
 )
