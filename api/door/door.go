@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -54,6 +55,13 @@ func Batch(dir *os.File, work func()) { batch(dir, record.XattrBatch, work) }
 // BatchNames is Batch for all changes of names: also renames, new directories and exclusive
 // creates. None of them may serve as a lock.
 func BatchNames(dir *os.File, work func()) { batch(dir, record.XattrBatchNames, work) }
+
+// Hold has a colony take the leases for changes of a few names in a directory, and of those that
+// follow them in a listing. It only saves time, so it reports nothing. dir may be open with O_PATH.
+func Hold(dir *os.File, names ...string) {
+	_ = unix.Setxattr(proc.Self.FD(int(dir.Fd())), record.XattrHold, []byte(strings.Join(names, "/")), unix.XATTR_REPLACE)
+	runtime.KeepAlive(dir)
+}
 
 func batch(dir *os.File, request string, work func()) {
 	runtime.LockOSThread()

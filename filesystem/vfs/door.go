@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -42,6 +43,25 @@ func (v *Volume) stage(ctx context.Context, op *meta.SetXattr) error {
 	n, err := strconv.ParseInt(string(op.Value), 10, 64)
 	in.staged.Store(n)
 	return err
+}
+
+// mostHeld bounds the names of one record.XattrHold. Each brings its neighbours along.
+const mostHeld = 4
+
+// hold answers record.XattrHold. The kernel lets only those ask who may change the directory.
+func (v *Volume) hold(ctx context.Context, op *meta.SetXattr) error {
+	const name = "volume.SetXattr"
+	names := strings.Split(string(op.Value), "/")
+	if len(names) > mostHeld || slices.ContainsFunc(names, func(n string) bool { return record.CheckName(name, n) != nil }) {
+		return honeyant.E(name, honeyant.Invalid, op.Name, nil)
+	}
+	if a, err := v.GetAttr(ctx, op.Ino); err != nil || !a.IsDir() || meta.IsLinked(op.Ino) {
+		return err
+	}
+	for _, n := range names {
+		v.state.TakeName(ctx, v.link.Current(), op.Ino, n)
+	}
+	return nil
 }
 
 var batchKinds = map[string]metacache.BatchKind{

@@ -28,6 +28,9 @@ func (v *Volume) SetXattr(ctx context.Context, op *meta.SetXattr) error {
 	if op.Name == record.XattrStage && op.Replace {
 		return v.stage(ctx, &with)
 	}
+	if op.Name == record.XattrHold && op.Replace {
+		return v.hold(ctx, &with)
+	}
 	r, err := ask(ctx, v.client, "volume.SetXattr", &with)
 	if err != nil {
 		return err

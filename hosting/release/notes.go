@@ -6,8 +6,10 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"path"
 	"slices"
@@ -31,13 +33,15 @@ type notes struct {
 	Puts     map[string]bool `json:"puts"`               // true for a directory
 	// Shelves has, by their later directory, where entries wait. Without one, that is the top.
 	Shelves map[string]string `json:"shelves,omitempty"`
+	// Spreads has the number of shelves of each directory whose entries need several.
+	Spreads map[string]int `json:"spreads,omitempty"`
 	// Old has the sums of the files that the plan replaces or removes.
 	Old map[string]content `json:"old,omitempty"`
 }
 
 // notesOf returns those of a staging directory that has only these entries.
 func notesOf(puts []entry) *notes {
-	n := &notes{Puts: map[string]bool{}, Shelves: map[string]string{}}
+	n := &notes{Puts: map[string]bool{}, Shelves: map[string]string{}, Spreads: map[string]int{}}
 	for _, e := range puts {
 		n.Puts[e.Path] = e.IsDir()
 	}
@@ -46,6 +50,11 @@ func notesOf(puts []entry) *notes {
 		counts[path.Dir(name)]++
 	}
 	for _, dir := range slices.Sorted(maps.Keys(counts)) {
+		if counts[dir] > shelfSize {
+			n.Spreads[dir] = counts[dir]/shelfSize + 1
+			n.Shelves[dir] = "wide" + strconv.Itoa(len(n.Spreads))
+			continue
+		}
 		if before >= shelfSize {
 			n.Shelves[dir] = strconv.Itoa(before / shelfSize)
 		}
@@ -62,7 +71,16 @@ func (n *notes) place(name string) string {
 		top = dir
 	}
 	sum := sha256.Sum256([]byte(top))
-	return path.Join(n.Shelves[path.Dir(top)], hex.EncodeToString(sum[:16])) + name[len(top):]
+	return path.Join(n.shelf(top), hex.EncodeToString(sum[:16])) + name[len(top):]
+}
+
+// shelf returns that of a topmost entry, or "". Neighbours in a listing share one.
+func (n *notes) shelf(name string) string {
+	dir := path.Dir(name)
+	if n.Spreads[dir] < 2 {
+		return n.Shelves[dir]
+	}
+	return fmt.Sprint(n.Shelves[dir], "-", cookieOf(name)/(math.MaxInt64/uint64(n.Spreads[dir])+1))
 }
 
 // covers reports whether all entries of a plan are staged. It may have fewer than were prepared.

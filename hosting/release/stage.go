@@ -44,8 +44,8 @@ func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry,
 	defer staging.Close()
 	byPlace := map[string]entry{}
 	var dirs, files []string
-	for _, shelf := range n.Shelves {
-		if _, known := byPlace[shelf]; !known {
+	for _, name := range topmost(entries) {
+		if shelf := n.shelf(name); shelf != "" && byPlace[shelf].Mode == 0 {
 			byPlace[shelf], dirs = entry{Mode: 0o700}, append(dirs, shelf)
 		}
 	}
@@ -134,13 +134,18 @@ func (t *Tree) mkdir(in heldDir, name string, mode fs.FileMode) error {
 // give goes by the descriptor: the application could put another's file at the name.
 func (t *Tree) give(f *os.File, mode fs.FileMode) error {
 	info, err := f.Stat()
-	if err == nil && t.UID != 0 {
+	if err == nil && t.UID != 0 && !belongsTo(info, t.UID) {
 		err = f.Chown(int(t.UID), int(t.UID))
 	}
 	if err != nil || info.Mode()&^fs.ModeDir == mode {
 		return err
 	}
 	return f.Chmod(mode) // whatever the umask
+}
+
+func belongsTo(info fs.FileInfo, id uint32) bool {
+	st := info.Sys().(*syscall.Stat_t)
+	return st.Uid == id && st.Gid == id
 }
 
 func (t *Tree) create(in heldDir, name string, mode fs.FileMode, fill func(*os.File) error) error {

@@ -14,6 +14,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/honeyant/honeyant/api/door"
 )
 
 // swap carries a plan out whose files are staged.
@@ -24,26 +26,42 @@ func (t *Tree) swap(ctx context.Context, p *plan, n *notes) error {
 	}
 	defer staging.Close()
 	for _, names := range slices.Backward(byDepth(p.removes)) {
-		if err := t.changeRuns(ctx, names, func(run []string) error { return t.remove(p, run) }); err != nil {
+		err := t.changeHeld(ctx, names, func(run []string) { hold(t.Dir, run) }, func(run []string) error { return t.remove(p, run) })
+		if err != nil {
 			return err
 		}
 	}
-	var mu sync.Mutex
-	err = t.changeRuns(ctx, topmost(p.puts), func(run []string) error {
-		taken, beyond, err := t.move(p, staging, n, run)
-		mu.Lock() // also for the detours
-		defer mu.Unlock()
-		for i := 0; i < len(beyond) && err == nil; i++ {
-			var moved bool
-			if moved, err = t.detour(ctx, p, beyond[i]); !moved {
-				taken = append(taken, beyond[i])
+	var shelves sync.Map
+	holdBoth := func(run []string) {
+		hold(t.Dir, run)
+		for _, name := range run {
+			if _, isHeld := shelves.LoadOrStore(n.shelf(name), nil); !isHeld {
+				hold(staging, []string{n.place(name)})
 			}
 		}
-		p.kept = append(p.kept, taken...)
+	}
+	var beyond []string
+	err = t.changeHeld(ctx, topmost(p.puts), holdBoth, func(run []string) error {
+		taken, more, err := t.move(p, staging, n, run)
+		p.kept, beyond = append(p.kept, taken...), append(beyond, more...)
 		return err
 	})
+	for i := 0; i < len(beyond) && err == nil; i++ {
+		var moved bool
+		if moved, err = t.detour(ctx, p, beyond[i]); !moved {
+			p.kept = append(p.kept, beyond[i])
+		}
+	}
 	p.kept = slices.Compact(slices.Sorted(slices.Values(p.kept)))
 	return err
+}
+
+// hold has the mount take the leases for a run. It leaves failures to the run's changes.
+func hold(root *os.Root, run []string) {
+	if dir, err := holdDir(root, path.Dir(run[0])); err == nil {
+		door.Hold(dir.file, path.Base(run[0]), path.Base(run[len(run)-1]))
+		dir.close()
+	}
 }
 
 func (t *Tree) remove(p *plan, run []string) error {
@@ -78,19 +96,24 @@ func (t *Tree) move(p *plan, staging *os.Root, n *notes, run []string) (taken, b
 		return nil, nil, err
 	}
 	defer dir.close()
-	from, err := holdDir(staging, path.Dir(n.place(run[0])))
-	if err != nil {
-		return nil, nil, err
-	}
-	defer from.close()
+	shelves := map[string]heldDir{}
 	for _, name := range run {
+		shelf, staged := path.Split(n.place(name))
+		from, isOpen := shelves[shelf]
+		if !isOpen {
+			if from, err = holdDir(staging, path.Clean(shelf)); err != nil {
+				return nil, nil, err
+			}
+			defer from.close()
+			shelves[shelf] = from
+		}
 		var flags uint
 		if p.want[name].IsDir() { // it would replace an empty one
 			flags = unix.RENAME_NOREPLACE
 		}
 		free, err := t.mayReplace(p, dir, name)
 		if free {
-			err = dir.bring(from, path.Base(n.place(name)), path.Base(name), flags)
+			err = dir.bring(from, staged, path.Base(name), flags)
 		}
 		switch {
 		case errors.Is(err, syscall.EXDEV):

@@ -10,7 +10,7 @@ const XattrVolume = "trusted.honeyant.volume"
 func OwnXattr(name string) bool {
 	switch name {
 	case XattrVolume, XattrSnapshot, XattrStage, XattrSocket, XattrConfigured, XattrUpload, XattrVersion, XattrGrown,
-		XattrBatch, XattrBatchNames, XattrBatchEnd, XattrServer, XattrFirst:
+		XattrBatch, XattrBatchNames, XattrBatchEnd, XattrHold, XattrServer, XattrFirst:
 		return true
 	}
 	return false
@@ -19,7 +19,7 @@ func OwnXattr(name string) bool {
 // IgnoredXattr reports whether a call that sets an extended attribute succeeds without an effect.
 // An archive may hold attributes of ours, and must unpack without them and without an error.
 func IgnoredXattr(name string, replace bool) bool {
-	return OwnXattr(name) && !(name == XattrStage && replace)
+	return OwnXattr(name) && !(replace && (name == XattrStage || name == XattrHold))
 }
 
 // ListedXattr reports whether mounts and exports list an extended attribute. The settings of an S3

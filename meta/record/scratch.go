@@ -16,6 +16,8 @@ const (
 	XattrBatch      = "user.honeyant.batch"       // get: begins a batch of removals
 	XattrBatchNames = "user.honeyant.batch.names" // get: begins one of all changes of names
 	XattrBatchEnd   = "user.honeyant.batch.end"   // get: ends either
+	// XattrHold is set on a directory, with XATTR_REPLACE: names that will change, parted by "/".
+	XattrHold = "user.honeyant.hold"
 
 	// These two have a mark, a space and a version of an open file. The mark is new whenever this
 	// machine has changed or dropped bytes that it had shown before their commit.

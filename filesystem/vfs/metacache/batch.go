@@ -63,3 +63,12 @@ func (bs *batches) includes(thread uint32, op meta.Op) bool {
 	bs.byThread[thread] = threadBatch{b.kind, time.Now()}
 	return true
 }
+
+// extend is called when a change of a batch ends. Its thread was not idle, however long it took.
+func (bs *batches) extend(thread uint32) {
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	if b, begun := bs.byThread[thread]; begun {
+		bs.byThread[thread] = threadBatch{b.kind, time.Now()}
+	}
+}

@@ -337,6 +337,7 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	batched := st.batches.includes(thread, op)
 	if batched {
 		w = never
+		defer st.batches.extend(thread)
 	}
 	r, done, err := st.applier.apply(ctx, s, op, w)
 	quick := !done && st.taker.hurried(ctx, op)

@@ -120,6 +120,16 @@ func (tk *taker) TakeFile(ctx context.Context, s *session.Session, ino honeyant.
 	return tk.held.Private(ino)
 }
 
+// TakeName requests the leases that the removal of a name would. The kernel runs one rename between
+// directories at a time, so a program can overlap those requests only by asking beforehand.
+func (tk *taker) TakeName(ctx context.Context, s *session.Session, dir honeyant.Ino, name string) {
+	ctx, cancel := session.Within(ctx, tk.o.Deadline)
+	defer cancel()
+	op := &meta.Unlink{Volume: tk.o.Volume, Parent: dir, Name: name}
+	for n := 0; n < maxTakes && s != nil && s.Exclusive && tk.takeFor(ctx, s, op, true); n++ {
+	}
+}
+
 // takeMissing requests a missing lease, and reports whether the caller should try again. If another
 // call is requesting leases on the same inode, it waits for that call and returns true.
 func (tk *taker) takeMissing(ctx context.Context, s *session.Session, l missingLease) bool {
