@@ -5,7 +5,6 @@ package manifest
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"io"
 	"io/fs"
@@ -76,13 +75,20 @@ func (m *Manifest) Check() error {
 	if len(m.Entries) > MaxEntries {
 		return ErrTooMany
 	}
-	isDir := map[string]bool{".": true}
-	for _, e := range m.Entries {
-		_, twice := isDir[e.Path]
-		if twice || !isDir[path.Dir(e.Path)] || !e.valid() {
-			return fmt.Errorf("%q cannot be a part of a release", e.Path)
+	isDir, names := map[string]bool{".": true}, make([]string, len(m.Entries))
+	for i, e := range m.Entries {
+		if !isDir[path.Dir(e.Path)] || !e.valid() {
+			return unfit(e.Path)
 		}
-		isDir[e.Path] = e.IsDir()
+		if names[i] = e.Path; e.IsDir() {
+			isDir[e.Path] = true
+		}
+	}
+	slices.Sort(names)
+	for i := 1; i < len(names); i++ {
+		if names[i] == names[i-1] {
+			return unfit(names[i])
+		}
 	}
 	for _, e := range m.Replaces {
 		if !e.valid() {
@@ -94,6 +100,8 @@ func (m *Manifest) Check() error {
 	}
 	return nil
 }
+
+func unfit(name string) error { return fmt.Errorf("%q cannot be a part of a release", name) }
 
 func (e Entry) valid() bool {
 	top, _, _ := strings.Cut(e.Path, "/")
@@ -122,15 +130,21 @@ func (m *Manifest) Find(name string) (e Entry, found bool) {
 
 // SortEntries gives the entries the order that Scan does.
 func SortEntries(entries []Entry) {
-	slices.SortFunc(entries, func(a, b Entry) int {
-		return strings.Compare(strings.ReplaceAll(a.Path, "/", "\x00"), strings.ReplaceAll(b.Path, "/", "\x00"))
-	})
+	slices.SortFunc(entries, func(a, b Entry) int { return comparePaths(a.Path, b.Path) })
 }
 
-// Encode returns the manifest as a file, and that file's sum.
-func (m *Manifest) Encode() (text []byte, sum string) {
-	text, _ = json.Marshal(m) // strings and numbers cannot fail
-	return text, fmt.Sprintf("%x", sha256.Sum256(text))
+// comparePaths puts a slash before all other bytes.
+func comparePaths(a, b string) int {
+	for i := range min(len(a), len(b)) {
+		switch {
+		case a[i] == b[i]:
+		case a[i] == '/' || b[i] != '/' && a[i] < b[i]:
+			return -1
+		default:
+			return 1
+		}
+	}
+	return len(a) - len(b)
 }
 
 const bufferSize = 32 << 10

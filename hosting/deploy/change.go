@@ -148,7 +148,7 @@ func (a *Application) prepareFiles(ctx context.Context, next *spec.ReleaseRecord
 	}
 	a.Say("Preparing its files...")
 	if a.Live.HasOwner() {
-		a.decoded.Forget()
+		a.forgetFiles()
 		return supervisor.PrepareFiles(ctx, a.Call, next.Named())
 	}
 	return tree.Prepare(ctx, next.Files)
@@ -185,7 +185,7 @@ func (a *Application) run(ctx context.Context, r *spec.ReleaseRecord, named spec
 	request.Trial, request.Keep = how.Trial, how.Keep
 	request.Unvisited = r != a.Current
 	out.Release = r
-	a.decoded.Forget()
+	a.forgetFiles()
 	out.Change, err = a.Changes.Try(ctx, request)
 	if err != nil || !controller.Works(out.Change) {
 		return out, err

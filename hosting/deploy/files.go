@@ -99,6 +99,12 @@ func commitNote(commit string, isExact bool) string {
 	return fmt.Sprintf(", from a working directory based on %.60s", commit)
 }
 
+// forgetFiles frees memory for an install in another process.
+func (a *Application) forgetFiles() {
+	a.digests = nil
+	a.decoded.Forget()
+}
+
 // lacksRelease reports whether a person has emptied the directory, or has restored an earlier one.
 func (a *Application) lacksRelease(tree *release.Tree) bool {
 	_, err := tree.Dir.Lstat(release.StateFile)
@@ -179,8 +185,7 @@ func (a *Application) usedBy(m *manifest.Manifest, replaced []string) func(sum s
 	if len(replaced) > 0 { // their sums are not known yet
 		return anyFile
 	}
-	_, own := m.Encode()
-	sums := map[string]bool{own: true, textEntry(a.dotEnv).Sum: true}
+	sums := map[string]bool{m.Sum(): true, textEntry(a.dotEnv).Sum: true}
 	for _, e := range m.Entries {
 		sums[e.Sum] = true
 	}
@@ -220,15 +225,12 @@ func listPaths(paths []string) string {
 
 // fetch gets the contents that m needs from the offered ones.
 func (a *Application) fetch(store release.Store, kind spec.AppKind, m, offered *manifest.Manifest, stored map[string]bool, ask Asker) error {
-	needed := map[manifest.Entry]bool{}
-	for _, e := range m.Entries {
-		needed[e] = true
-	}
+	needed := manifest.CatalogOf(m.Entries)
 	var wanted []int
 	var entries []manifest.Entry
 	var size int64
 	for i, e := range offered.Entries {
-		if needed[e] && e.Sum != "" && !stored[e.Sum] && !store.HasLarge(e) {
+		if e.Sum != "" && !stored[e.Sum] && needed.Has(e) && !store.HasLarge(e) {
 			wanted, entries = append(wanted, i), append(entries, e)
 			size += e.Size
 			stored[e.Sum] = true
@@ -251,27 +253,25 @@ func (c *Colony) putAll(store release.Store, kind spec.AppKind, entries []manife
 
 // difference counts the files and links that are new, changed or gone.
 func difference(before, after *manifest.Manifest) string {
-	old := map[manifest.Entry]bool{}
-	touched := map[string]bool{}
+	var gone []manifest.Entry
 	if before != nil {
-		for _, e := range before.Entries {
-			old[e] = true
-			touched[e.Path] = !e.IsDir()
+		gone = before.Entries
+	}
+	old, now, touched := manifest.CatalogOf(gone), manifest.CatalogOf(after.Entries), spec.Paths{}
+	for _, e := range gone {
+		if _, stays := now.Find(e.Path); !stays && !e.IsDir() {
+			touched[e.Path] = true
 		}
 	}
 	for _, e := range after.Entries {
-		touched[e.Path] = !e.IsDir() && !old[e]
+		if !e.IsDir() && !old.Has(e) {
+			touched[e.Path] = true
+		}
 	}
 	for _, e := range after.Replaces {
 		touched[e.Path] = true
 	}
-	var count int
-	for _, changed := range touched {
-		if changed {
-			count++
-		}
-	}
-	return countFiles(count)
+	return countFiles(len(touched))
 }
 
 func countFiles(n int) string {

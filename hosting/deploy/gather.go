@@ -101,24 +101,20 @@ func (g *gathering) rebuilt(wasIgnored spec.Paths) spec.Paths {
 // renewed returns the earlier files that were deleted from a directory which still has most others.
 // One with few of them is another directory: it may have the uploads of a local test.
 func (g *gathering) renewed(inherited spec.Paths) spec.Paths {
-	offered := spec.Paths{}
-	for _, e := range g.offered {
-		offered[e.Path] = true
-	}
-	files := slices.DeleteFunc(slices.Clone(g.before.Entries), func(e manifest.Entry) bool { return e.IsDir() || inherited.Covers(e.Path) })
-	balance := map[string]int{}
-	for _, e := range files {
-		if offered[e.Path] {
+	offered, balance := manifest.CatalogOf(g.offered), map[string]int{}
+	var files []string
+	for _, e := range g.before.Entries {
+		if e.IsDir() || inherited.Covers(e.Path) {
+			continue
+		}
+		if _, has := offered.Find(e.Path); has {
 			balance[path.Dir(e.Path)]++
 		} else {
 			balance[path.Dir(e.Path)]--
+			files = append(files, e.Path)
 		}
 	}
-	deleted := spec.Paths{}
-	for _, e := range files {
-		deleted[e.Path] = balance[path.Dir(e.Path)] > 0
-	}
-	return deleted
+	return spec.PathsOf(slices.DeleteFunc(files, func(name string) bool { return balance[path.Dir(name)] <= 0 }))
 }
 
 func isBuilt(root string) bool {

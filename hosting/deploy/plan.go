@@ -131,18 +131,16 @@ func preview(tree *release.Tree, m *manifest.Manifest) (*release.Preview, error)
 
 func (c *choices) summary(g *gathering, m *manifest.Manifest, v *release.Preview, replacing bool) *Summary {
 	s := summarize(v, m, replacing)
-	had := map[manifest.Entry]bool{}
+	var had manifest.Catalog
 	if g.before != nil {
-		for _, e := range g.before.Entries {
-			had[e] = true
-		}
+		had = manifest.CatalogOf(g.before.Entries)
 	}
 	s.Settings = c.settings
 	s.Litter = slices.DeleteFunc(c.left.Sorted(), func(name string) bool { return slices.Contains(c.settings, name) })
 	unsent := spec.Paths{}
 	for _, e := range g.offered {
 		thing := cmp.Or(v.Data.Above(e.Path), v.Data.Above(spec.MainFileOf(e.Path)))
-		if thing != "" && !had[e] && !v.Written[thing] && !slices.Contains(c.roles.Data, thing) {
+		if thing != "" && !had.Has(e) && !v.Written[thing] && !slices.Contains(c.roles.Data, thing) {
 			unsent[thing] = true
 		}
 	}

@@ -21,10 +21,10 @@ type data struct {
 	dir      *os.Root
 	roles    spec.PathRoles
 	named    spec.Paths
-	bringing spec.Paths // see state
-	replaced spec.Paths // by --changed replace, in the release that comes or goes
-	listings sync.Map   // of func() (listing, error), by directory
-	signed   sync.Map   // what hasSignature has said, by path
+	bringing spec.Paths   // see state
+	replaced spec.Paths   // by --changed replace, in the release that comes or goes
+	listings sync.Map     // of func() (listing, error), by directory
+	signed   byPath[bool] // what hasSignature has said
 
 	left      spec.Paths // the things that the plan leaves alone
 	written   spec.Paths // the databases that count as code, but have changed
@@ -97,8 +97,8 @@ func (d *data) findDirectory(name string) (*thing, error) {
 
 // shows reports whether a part proves that there is a thing at main.
 func (d *data) shows(main, part string) (bool, error) {
-	if is, seen := d.signed.Load(part); seen && !d.named[main] {
-		return is.(bool), nil
+	if is, seen := d.signed.load(part); seen && !d.named[main] {
+		return is, nil
 	}
 	if !d.named[main] {
 		return hasSignature(d.dir, part)
@@ -133,7 +133,7 @@ func (p *plan) leaveData(name string, found *entry) (bool, error) {
 		return false, err
 	}
 	p.data.written[t.path] = true
-	if _, wanted := p.want[t.path]; !wanted {
+	if !p.wants(t.path) {
 		p.data.left[t.path] = true
 		return true, nil
 	}

@@ -1,12 +1,11 @@
-// This file reads manifests. One of 30,000 files takes a tenth of a second to decode, and a deploy
-// needs the same two again and again.
+// This file reads manifests. A deploy needs the same two again and again, and each copy of one with
+// 200,000 files takes 40 MB.
 
 package release
 
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -38,7 +37,7 @@ func sumOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 // decode returns a checked manifest, which the caller may change.
 func (d *Decoded) decode(text []byte) (*manifest.Manifest, error) {
 	if d == nil {
-		return decode(text)
+		return manifest.Decode(text)
 	}
 	sum := sumOf(text)
 	d.mu.Lock()
@@ -48,7 +47,7 @@ func (d *Decoded) decode(text []byte) (*manifest.Manifest, error) {
 	case d.last[1].sum:
 		d.last[0], d.last[1] = d.last[1], d.last[0]
 	default:
-		m, err := decode(text)
+		m, err := manifest.Decode(text)
 		if err != nil || len(m.Entries) == 0 { // such as the last line of a StateFile
 			return m, err
 		}
@@ -57,8 +56,7 @@ func (d *Decoded) decode(text []byte) (*manifest.Manifest, error) {
 	return clone(*d.last[0].m), nil
 }
 
-// Forget gives the memory back to the machine at once. With 200,000 files that is up to 250 MB,
-// which an Install in another process may need.
+// Forget gives the memory back to the machine at once. An Install in another process may need it.
 func (d *Decoded) Forget() {
 	if d == nil {
 		return
@@ -80,14 +78,6 @@ func clone(m manifest.Manifest) *manifest.Manifest {
 		}
 	}
 	return &m
-}
-
-func decode(text []byte) (*manifest.Manifest, error) {
-	m := &manifest.Manifest{}
-	if err := json.Unmarshal(text, m); err != nil {
-		return nil, err
-	}
-	return m, m.Check()
 }
 
 // Manifest returns the manifest with a sum.

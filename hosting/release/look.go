@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"sync"
 	"syscall"
 	"time"
 
@@ -46,15 +45,7 @@ type content struct {
 
 // Digests remembers the sums of an application's files that have been read. It has none of a
 // database, which a program may change through a mapping without a new stamp.
-type Digests struct {
-	byPath sync.Map // of content
-}
-
-func (d *Digests) load(name string) content {
-	stored, _ := d.byPath.Load(name)
-	c, _ := stored.(content)
-	return c
-}
+type Digests struct{ byPath[content] }
 
 // look returns what is at a path, or nil. It reads a file only if a release has one of that size.
 func (p *plan) look(name string) (*entry, error) {
@@ -77,18 +68,22 @@ func (p *plan) lookAt(dir directory, at, name string) (found *entry, isPlain boo
 	}
 	found.Path = name
 	hasSize := func(e entry) bool { return e.Sum != foreign && e.Size == info.Size() }
-	if !info.Mode().IsRegular() || !slices.ContainsFunc(p.versions(name), hasSize) {
+	versions := p.versions(name)
+	if !info.Mode().IsRegular() || !slices.ContainsFunc(versions, hasSize) {
 		return found, false, nil
 	}
 	now := stampOf(info)
-	if known := p.digests.load(name); known.Stamp == now {
+	if known, isKnown := p.digests.load(name); isKnown && known.Stamp == now {
 		found.Sum, found.Size = known.Sum, now.Size
 		return found, true, nil
 	}
 	isSettled := now.isSettled()
 	isSigned, err := digest(dir, at, found)
+	if i := slices.IndexFunc(versions, found.SameContent); i >= 0 {
+		found.Sum = versions[i].Sum // it takes no further memory
+	}
 	if err == nil && isSettled && !isSigned {
-		p.digests.byPath.Store(name, content{Stamp: now, Sum: found.Sum})
+		p.digests.store(name, content{Stamp: now, Sum: found.Sum})
 	}
 	return found, !isSigned, err
 }
@@ -96,7 +91,7 @@ func (p *plan) lookAt(dir directory, at, name string) (found *entry, isPlain boo
 // lookAhead lists directories and looks at paths side by side. It leaves failures to lookOnce.
 func (p *plan) lookAhead(names []string) {
 	names = slices.DeleteFunc(slices.Clone(names), p.data.named.Covers)
-	_ = forEach(context.Background(), runsOf(names), func(run []string) error {
+	_ = forEach(context.Background(), runsOf(names, inListing), func(run []string) error {
 		parent := path.Dir(run[0])
 		dir, err := holdDir(p.dir, parent)
 		if err != nil {
@@ -109,11 +104,11 @@ func (p *plan) lookAhead(names []string) {
 			if err != nil {
 				continue
 			}
-			p.seen.Store(name, found)
+			p.seen.store(name, found)
 			if isPlain || found == nil || found.Sum == "" {
-				p.data.signed.Store(name, false)
+				p.data.signed.store(name, false)
 			} else if is, err := hasSignature(dir, path.Base(name)); err == nil {
-				p.data.signed.Store(name, is)
+				p.data.signed.store(name, is)
 			}
 		}
 		return nil
@@ -121,8 +116,8 @@ func (p *plan) lookAhead(names []string) {
 }
 
 func (p *plan) lookOnce(name string) (*entry, error) {
-	if found, seen := p.seen.LoadAndDelete(name); seen {
-		return found.(*entry), nil
+	if found, seen := p.seen.take(name); seen {
+		return found, nil
 	}
 	return p.look(name)
 }

@@ -3,9 +3,11 @@
 package release
 
 import (
+	"bufio"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -35,8 +37,12 @@ type notes struct {
 	Shelves map[string]string `json:"shelves,omitempty"`
 	// Spreads has the number of shelves of each directory whose entries need several.
 	Spreads map[string]int `json:"spreads,omitempty"`
-	// Old has the sums of the files that the plan replaces or removes.
-	Old map[string]content `json:"old,omitempty"`
+}
+
+// oldFile follows the notes, for each file that the plan replaces or removes.
+type oldFile struct {
+	Path string `json:"path"`
+	content
 }
 
 // notesOf returns those of a staging directory that has only these entries.
@@ -92,12 +98,25 @@ func (n *notes) covers(p *plan) bool {
 	return slices.Equal(n.Returned, p.returned) && !slices.ContainsFunc(p.puts, isMissing)
 }
 
-func (n *notes) write(staging *os.Root) error {
-	text, _ := json.Marshal(n) // strings and numbers cannot fail
-	return staging.WriteFile(notesFile, text, 0o600)
+// write adds what is known of some old files. They get a line each, so that none waits in memory.
+func (n *notes) write(staging *os.Root, old []string, digests *Digests) error {
+	f, err := staging.OpenFile(notesFile, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriterSize(f, stateBuffer)
+	lines := json.NewEncoder(w)
+	_ = lines.Encode(n) // Flush returns the first error
+	for _, name := range old {
+		if c, isKnown := digests.load(name); isKnown {
+			_ = lines.Encode(oldFile{name, c})
+		}
+	}
+	return errors.Join(w.Flush(), f.Close())
 }
 
 // readNotes returns those of the staging directory, unless that is the application's own work.
+// It learns the sums that they have.
 func (t *Tree) readNotes() (*notes, error) {
 	staging, err := t.openClosed(stagingDir)
 	if err != nil {
@@ -109,6 +128,13 @@ func (t *Tree) readNotes() (*notes, error) {
 		return nil, err
 	}
 	defer f.Close()
-	n := &notes{}
-	return n, json.NewDecoder(io.LimitReader(f, maxNotes)).Decode(n)
+	n, lines := &notes{}, json.NewDecoder(bufio.NewReaderSize(io.LimitReader(f, maxNotes), stateBuffer))
+	err = lines.Decode(n)
+	for err == nil && lines.More() {
+		var old oldFile
+		if err = lines.Decode(&old); err == nil {
+			t.Digests.store(old.Path, old.content)
+		}
+	}
+	return n, err
 }

@@ -47,9 +47,8 @@ func forEach[T any](ctx context.Context, items []T, work func(T) error) error {
 	return group.Wait()
 }
 
-// changeRuns works on the runs of some paths side by side, and needs a sync after it.
-func (t *Tree) changeRuns(ctx context.Context, names []string, work func(run []string) error) error {
-	runs := runsOf(names)
+// changeRuns works on runs side by side, and needs a sync after it.
+func (t *Tree) changeRuns(ctx context.Context, runs [][]string, work func(run []string) error) error {
 	due := make(chan []string, len(runs))
 	for _, run := range runs {
 		due <- run
@@ -65,7 +64,7 @@ func (t *Tree) changeRuns(ctx context.Context, names []string, work func(run []s
 // changeHeld is changeRuns on one thread, since the kernel runs one rename between directories at a
 // time. Other threads call hold for the next runs meanwhile, so that no change waits for a lease.
 func (t *Tree) changeHeld(ctx context.Context, names []string, hold func(run []string), work func(run []string) error) error {
-	runs := runsOf(names)
+	runs := runsOf(names, inListing)
 	held, room := make(chan []string, len(runs)), semaphore.NewWeighted(mostHeld)
 	ctx, stop := context.WithCancel(ctx)
 	var holding sync.WaitGroup
@@ -126,9 +125,8 @@ func workAWhile(ctx context.Context, run []string, due <-chan []string, work fun
 	return nil
 }
 
-// runsOf splits paths into runs that share their directory, which is then looked up once. They are
-// in the order of a listing, in which the mount also fetches attributes, contents and leases.
-func runsOf(names []string) (runs [][]string) {
+// runsOf splits paths into runs that share their directory, which is then looked up once.
+func runsOf(names []string, order func(a, b string) int) (runs [][]string) {
 	byParent := map[string][]string{}
 	for _, name := range names {
 		parent := path.Dir(name)
@@ -136,11 +134,14 @@ func runsOf(names []string) (runs [][]string) {
 	}
 	length := min(len(names)/workers+1, longestRun)
 	for _, parent := range slices.Sorted(maps.Keys(byParent)) {
-		slices.SortFunc(byParent[parent], func(a, b string) int { return cmp.Compare(cookieOf(a), cookieOf(b)) })
+		slices.SortFunc(byParent[parent], order)
 		runs = slices.AppendSeq(runs, slices.Chunk(byParent[parent], length))
 	}
 	return runs
 }
+
+// inListing is the order in which the mount fetches attributes, contents and leases.
+func inListing(a, b string) int { return cmp.Compare(cookieOf(a), cookieOf(b)) }
 
 // cookieOf returns a path's place in the listing of its directory.
 func cookieOf(name string) uint64 { return meta.NameCookie(path.Base(name)) }

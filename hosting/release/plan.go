@@ -11,7 +11,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"sync"
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
@@ -28,20 +27,23 @@ type plan struct {
 	digests *Digests
 	target  *manifest.Manifest
 	text    []byte // of the target, if that is stored
-	want    map[string]entry
-	brought map[string][]entry // by the releases that it may have
-	own     map[string]bool    // see state
-	built   map[string]bool    // the target's build has made these, so it replaces what is there
+	wanted  manifest.Catalog
+	earlier []manifest.Catalog // the releases that it may have
+	// replaceable are the versions that count as a release's, although no manifest has them.
+	replaceable map[string][]entry
+	own         map[string]bool // see state
+	built       map[string]bool // the target's build has made these, so it replaces what is there
 	// returned are the application's versions that a later release has replaced.
 	returned []entry
-	rendered spec.Paths // a cache of pages that the target replaces; see rendered.go
+	returns  map[string]entry // the same
+	rendered spec.Paths       // a cache of pages that the target replaces; see rendered.go
 
 	names   []string // all that it has looked at
 	removes []string // parents first
 	puts    []entry  // the same
 	kept    []string // the application's, in the place of something that is wanted
 	fates   map[string]dirAction
-	seen    sync.Map // of *entry, by path
+	seen    byPath[*entry]
 
 	data    *data
 	added   spec.Paths // the puts that replace nothing
@@ -60,17 +62,15 @@ const (
 // newPlan compares the manifests. It has not yet looked at the directory.
 func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
 	p := &plan{dir: t.Dir, target: target, digests: t.Digests, own: map[string]bool{}, fates: map[string]dirAction{}}
-	p.want, p.brought = make(map[string]entry, len(target.Entries)), make(map[string][]entry, len(target.Entries))
+	spareMemory(len(target.Entries))
+	p.wanted, p.replaceable, p.returns = manifest.CatalogOf(target.Entries), map[string][]entry{}, map[string]entry{}
 	p.built = target.Built()
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}
 	for _, name := range known.Own {
 		p.own[name] = true
 	}
-	for _, e := range target.Entries {
-		p.want[e.Path] = e
-	}
 	for _, e := range target.Replaces {
-		p.brought[e.Path] = append(p.brought[e.Path], e)
+		p.replaceable[e.Path] = append(p.replaceable[e.Path], e)
 		delete(p.own, e.Path)
 	}
 	for name, m := range known.releases {
@@ -105,9 +105,31 @@ func (p *plan) decideAll() error {
 // learn may believe the directory's copy of a manifest: a false one only lets the Install replace
 // or remove what the application could itself.
 func (p *plan) learn(m *manifest.Manifest) {
-	for _, e := range m.Entries {
-		p.brought[e.Path] = append(p.brought[e.Path], e)
+	p.earlier = append(p.earlier, manifest.CatalogOf(m.Entries))
+}
+
+// want returns what a path is to have.
+func (p *plan) want(name string) (e entry, wanted bool) {
+	if e, returns := p.returns[name]; returns {
+		return e, true
 	}
+	return p.wanted.Find(name)
+}
+
+func (p *plan) wants(name string) bool {
+	_, wanted := p.want(name)
+	return wanted
+}
+
+// brought returns the versions of a path that the directory may have from releases.
+func (p *plan) brought(name string) []entry {
+	all := slices.Clone(p.replaceable[name])
+	for _, c := range p.earlier {
+		if e, found := c.Find(name); found {
+			all = append(all, e)
+		}
+	}
+	return all
 }
 
 // bringBack wants what a release has replaced. Root makes those files, so only the store may name
@@ -121,7 +143,7 @@ func (p *plan) bringBack(store Store, sum string) error {
 		return err
 	}
 	for _, e := range m.Replaces {
-		p.want[e.Path] = e
+		p.returns[e.Path] = e
 		p.returned = append(p.returned, e)
 	}
 	return nil
@@ -130,17 +152,17 @@ func (p *plan) bringBack(store Store, sum string) error {
 // outcome tells what is the application's once the plan is carried out.
 func (p *plan) outcome() paths {
 	own, kept := maps.Clone(p.own), slices.Clone(p.kept)
-	maps.DeleteFunc(own, func(name string, _ bool) bool { return p.want[name].Path == "" })
+	maps.DeleteFunc(own, func(name string, _ bool) bool { return !p.wants(name) })
 	for _, e := range p.returned {
 		own[e.Path] = true
 	}
 	for _, e := range p.target.Entries {
-		if !e.SameContent(p.want[e.Path]) {
+		if other, returns := p.returns[e.Path]; returns && !e.SameContent(other) {
 			kept = append(kept, e.Path)
 		}
 	}
 	for _, name := range p.data.left.Sorted() {
-		if _, wanted := p.want[name]; wanted {
+		if p.wants(name) {
 			kept = append(kept, name)
 		}
 	}
@@ -166,25 +188,32 @@ func (p *plan) changed(known state) []string {
 			names[name] = true
 		}
 	}
-	for name := range p.brought {
-		if _, wanted := p.want[name]; !wanted {
-			add(name)
+	for _, c := range append(slices.Clip(p.earlier), manifest.CatalogOf(p.target.Replaces)) {
+		for _, e := range c.Entries() {
+			if !p.wants(e.Path) {
+				add(e.Path)
+			}
 		}
 	}
-	for name, e := range p.want {
-		if known.First || len(p.brought[name]) < len(known.releases) || p.differs(e) || len(due) > 0 && isDue(name) {
-			add(name)
+	for _, entries := range [][]entry{p.target.Entries, p.returned} {
+		for _, e := range entries {
+			if known.First || p.differs(e.Path) || len(due) > 0 && isDue(e.Path) {
+				add(e.Path)
+			}
 		}
 	}
 	return slices.Sorted(maps.Keys(names))
 }
 
-func (p *plan) differs(want entry) bool {
-	return slices.ContainsFunc(p.brought[want.Path], func(e entry) bool { return e != want })
+// differs reports whether a release lacks a wanted path, or has another version of it.
+func (p *plan) differs(name string) bool {
+	want, _ := p.want(name)
+	brought := p.brought(name)
+	return len(brought) < len(p.earlier) || slices.ContainsFunc(brought, func(e entry) bool { return e != want })
 }
 
 func (p *plan) decide(name string) error {
-	want, wanted := p.want[name]
+	want, wanted := p.want(name)
 	above := p.fates[path.Dir(name)]
 	if above == blocked {
 		p.fates[name] = blocked
@@ -201,8 +230,8 @@ func (p *plan) decide(name string) error {
 	}
 	// Frameworks rewrite what was built, also after the deploy has saved it. A file at a path that
 	// is neither a release's nor saved may be an upload, so it stays.
-	if found != nil && !left && (p.rendered[name] || p.built[name] && len(p.brought[name]) > 0 && !found.IsDir()) {
-		p.brought[name] = append(p.brought[name], *found)
+	if found != nil && !left && (p.rendered[name] || p.built[name] && len(p.brought(name)) > 0 && !found.IsDir()) {
+		p.replaceable[name] = append(p.replaceable[name], *found)
 		delete(p.own, name)
 	}
 	switch {
@@ -215,7 +244,7 @@ func (p *plan) decide(name string) error {
 		p.added[name] = true
 		p.fates[name] = vacant
 		delete(p.own, name)
-	case wanted && found.SameContent(want) && !want.IsDir() && (p.own[name] || !slices.ContainsFunc(p.brought[name], found.SameContent)):
+	case wanted && found.SameContent(want) && !want.IsDir() && (p.own[name] || !slices.ContainsFunc(p.brought(name), found.SameContent)):
 		p.own[name] = true // such as an upload that a person has copied into the release
 		return nil
 	case wanted && found.SameContent(want) && (want.IsDir() || found.Mode == want.Mode):
@@ -281,8 +310,8 @@ func (p *plan) isOurs(found *entry, wholly bool) (bool, error) {
 
 // versions returns all that releases have for a path.
 func (p *plan) versions(name string) []entry {
-	all := slices.Clone(p.brought[name])
-	if want, wanted := p.want[name]; wanted {
+	all := p.brought(name)
+	if want, wanted := p.want(name); wanted {
 		all = append(all, want)
 	}
 	return all

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 )
 
 const (
@@ -33,7 +34,8 @@ func (t *Tree) NeedsPreparation(sum string) (bool, error) {
 func (p *plan) isMuch(names []string) bool {
 	var size int64
 	for _, name := range names {
-		size += p.want[name].Size
+		e, _ := p.want(name)
+		size += e.Size
 	}
 	return len(names) >= manyEntries || size >= manyBytes
 }
@@ -67,13 +69,8 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 // stageNoted stages a plan with its notes.
 func (t *Tree) stageNoted(ctx context.Context, dir string, p *plan, sum string) error {
 	n := notesOf(p.puts)
-	n.Release, n.Returned, n.Old = sum, p.returned, map[string]content{}
-	for _, name := range p.touched() {
-		if old := t.Digests.load(name); old.Sum != "" {
-			n.Old[name] = old
-		}
-	}
-	return t.stage(ctx, dir, n, p.puts, n.write)
+	n.Release, n.Returned = sum, p.returned
+	return t.stage(ctx, dir, n, p.puts, func(staging *os.Root) error { return n.write(staging, p.touched(), t.Digests) })
 }
 
 func unusedName() string { return nextDir + "/" + rand.Text() }
@@ -92,9 +89,6 @@ func (t *Tree) takePrepared(sum string) *notes {
 	n, err := t.readNotes()
 	if err != nil || n.Release != sum { // then the Install stages by itself
 		return nil
-	}
-	for name, old := range n.Old {
-		t.Digests.byPath.Store(name, old)
 	}
 	return n
 }

@@ -41,8 +41,7 @@ func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, sum := target.Encode()
-	p, err := t.newPlan(known, sum, target)
+	p, err := t.newPlan(known, target.Sum(), target)
 	if err == nil {
 		err = p.decideAll()
 	}
@@ -71,7 +70,7 @@ func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
 		}
 	}
 	for _, name := range p.removes {
-		if slices.ContainsFunc(p.brought[name], func(e entry) bool { return !e.IsDir() }) {
+		if slices.ContainsFunc(p.brought(name), func(e entry) bool { return !e.IsDir() }) {
 			v.Removed = append(v.Removed, name)
 		}
 	}

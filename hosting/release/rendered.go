@@ -44,7 +44,7 @@ func (p *plan) addRendered() error {
 
 // findRendered leaves a build alone that the application has made itself.
 func (p *plan) findRendered(buildID string) error {
-	if _, wanted := p.want[buildID]; !wanted {
+	if !p.wants(buildID) {
 		return nil
 	}
 	top := path.Join(path.Dir(buildID), nextjsPages)

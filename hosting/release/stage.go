@@ -12,6 +12,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -27,8 +28,13 @@ func pathsOf(entries []entry) []string {
 
 // topmost returns the puts that need a rename. A new directory moves with all that is in it.
 func topmost(puts []entry) []string {
-	all := spec.PathsOf(pathsOf(puts))
-	return slices.DeleteFunc(pathsOf(puts), func(name string) bool { return all[path.Dir(name)] })
+	dirs := spec.Paths{}
+	for _, e := range puts {
+		if e.IsDir() {
+			dirs[e.Path] = true
+		}
+	}
+	return slices.DeleteFunc(pathsOf(puts), func(name string) bool { return dirs[path.Dir(name)] })
 }
 
 // stage makes dir, and returns once the entries are durable in it. So is the work of finish, which
@@ -42,25 +48,27 @@ func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry,
 		return err
 	}
 	defer staging.Close()
-	byPlace := map[string]entry{}
+	byPlace, shelf := map[string]*entry{}, &entry{Mode: 0o700}
 	var dirs, files []string
 	for _, name := range topmost(entries) {
-		if shelf := n.shelf(name); shelf != "" && byPlace[shelf].Mode == 0 {
-			byPlace[shelf], dirs = entry{Mode: 0o700}, append(dirs, shelf)
+		if at := n.shelf(name); at != "" && byPlace[at] == nil {
+			byPlace[at], dirs = shelf, append(dirs, at)
 		}
 	}
-	for _, e := range entries {
+	for i, e := range entries {
 		at := n.place(e.Path)
-		byPlace[at] = e
+		byPlace[at] = &entries[i]
 		if e.IsDir() {
 			dirs = append(dirs, at)
 		} else {
 			files = append(files, at)
 		}
 	}
+	defer t.Store.contents.Close()
+	inStore := func(a, b string) int { return strings.Compare(byPlace[a].Path, byPlace[b].Path) }
 	return Durably(t.Dir, func() error {
 		for _, places := range append(byDepth(dirs), files) {
-			err := t.changeRuns(ctx, places, func(run []string) error { return t.stageRun(ctx, staging, run, byPlace) })
+			err := t.changeRuns(ctx, runsOf(places, inStore), func(run []string) error { return t.stageRun(ctx, staging, run, byPlace) })
 			if err != nil {
 				return err
 			}
@@ -72,14 +80,14 @@ func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry,
 	})
 }
 
-func (t *Tree) stageRun(ctx context.Context, staging *os.Root, run []string, byPlace map[string]entry) error {
+func (t *Tree) stageRun(ctx context.Context, staging *os.Root, run []string, byPlace map[string]*entry) error {
 	parent, err := holdDir(staging, path.Dir(run[0]))
 	if err != nil {
 		return err
 	}
 	defer parent.close()
 	for _, at := range run {
-		if err := t.make(ctx, byPlace[at], parent, path.Base(at)); err != nil {
+		if err := t.make(ctx, *byPlace[at], parent, path.Base(at)); err != nil {
 			return err
 		}
 	}

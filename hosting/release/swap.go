@@ -108,7 +108,7 @@ func (t *Tree) move(p *plan, staging *os.Root, n *notes, run []string) (taken, b
 			shelves[shelf] = from
 		}
 		var flags uint
-		if p.want[name].IsDir() { // it would replace an empty one
+		if want, _ := p.want(name); want.IsDir() { // it would replace an empty one
 			flags = unix.RENAME_NOREPLACE
 		}
 		free, err := t.mayReplace(p, dir, name)
