@@ -3,6 +3,7 @@ package fuse_test
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -14,7 +15,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/release"
 )
 
-const siteFiles = 600
+const siteFiles, siteUser = 600, 70001
 
 func sitePage(i int) string { return fmt.Sprintf("site/part%d/%d.html", i%6, i) }
 
@@ -24,12 +25,13 @@ func packageFile(i int) string {
 }
 
 // deployer takes the steps of a deploy on a mount, each as the process that takes it in a colony.
-// The second mount is another machine, which serves the files.
+// The command runs on the machine that serves the files, and the install on the other one.
 type deployer struct {
 	*testing.T
-	d      *daemon
-	page   func(i int) string
-	stored map[string]bool
+	d        *daemon
+	page     func(i int) string
+	contents map[string][]byte
+	unsent   []manifest.Entry
 }
 
 func (p *deployer) ok(err error) {
@@ -39,22 +41,30 @@ func (p *deployer) ok(err error) {
 	}
 }
 
-func (p *deployer) open() *release.Tree {
-	tree, err := release.Open(p.d.paths[0], "docs", 70001)
+func (p *deployer) open(machine int) *release.Tree {
+	tree, err := release.Open(p.d.paths[machine], "docs", siteUser)
 	p.ok(err)
 	p.Cleanup(func() { p.ok(tree.Close()) })
 	return tree
 }
 
-func (p *deployer) put(store release.Store, name string, text []byte) manifest.Entry {
+// add returns the entry of a content, which the next put stores.
+func (p *deployer) add(name string, text []byte) manifest.Entry {
 	sum, size, err := manifest.Digest(bytes.NewReader(text))
 	p.ok(err)
 	e := manifest.Entry{Path: name, Mode: 0o644, Size: size, Sum: sum}
-	if !p.stored[sum] {
-		p.stored[sum] = true
-		p.ok(store.Put(e, bytes.NewReader(text)))
+	if p.contents[sum] == nil {
+		p.contents[sum], p.unsent = text, append(p.unsent, e)
 	}
 	return e
+}
+
+func (p *deployer) put(store release.Store) {
+	open := func(e manifest.Entry) (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(p.contents[e.Sum])), nil
+	}
+	p.ok(store.PutAll(p.unsent, open, true))
+	p.unsent = nil
 }
 
 // prepare is the command until the requests wait. The first pages are those of the edition.
@@ -69,13 +79,15 @@ func (p *deployer) prepare(command *release.Tree, edition, pages int) (sum strin
 		if i >= pages {
 			of--
 		}
-		m.Entries = append(m.Entries, p.put(command.Store, p.page(i), fmt.Appendf(nil, "page %d of edition %d", i, of)))
+		m.Entries = append(m.Entries, p.add(p.page(i), fmt.Appendf(nil, "page %d of edition %d", i, of)))
 	}
 	manifest.SortEntries(m.Entries)
+	p.put(command.Store)
 	_, err := command.Preview(m)
 	p.ok(err)
 	text, sum := m.Encode()
-	p.put(command.Store, "", text)
+	p.add("", text)
+	p.put(command.Store)
 	needed, err := command.NeedsPreparation(sum)
 	p.ok(err)
 	if needed && edition > 1 {
@@ -106,7 +118,7 @@ func (p *deployer) count(step string, work func()) (requests map[string]int, sum
 	return requests, sum, calls
 }
 
-// visit reads a page in each directory on the other machine.
+// visit reads a page in each directory.
 func (p *deployer) visit(edition, pages int) {
 	seen := map[string]bool{}
 	for i := range pages {
@@ -114,7 +126,7 @@ func (p *deployer) visit(edition, pages int) {
 			continue
 		}
 		seen[path.Dir(p.page(i))] = true
-		text, err := os.ReadFile(path.Join(p.d.paths[1], spec.AppDir("docs"), p.page(i)))
+		text, err := os.ReadFile(path.Join(p.d.paths[0], spec.AppDir("docs"), p.page(i)))
 		if string(text) != fmt.Sprintf("page %d of edition %d", i, edition) {
 			p.Errorf("%s has %q in edition %d: %v", p.page(i), text, edition, err)
 		}
@@ -122,11 +134,11 @@ func (p *deployer) visit(edition, pages int) {
 }
 
 func (p *deployer) deploy(edition, pages int) cost {
-	command := p.open()
+	command := p.open(0)
 	var sum string
 	_, before, _ := p.count("before", func() { sum = p.prepare(command, edition, pages) })
 	requests, waiting, calls := p.count("install", func() {
-		kept, err := p.open().Install(p.Context(), sum)
+		kept, err := p.open(1).Install(p.Context(), sum)
 		if p.ok(err); len(kept) > 0 {
 			p.Errorf("kept: %q", kept)
 		}
@@ -140,10 +152,11 @@ func (p *deployer) deploy(edition, pages int) cost {
 
 // deployThrice deploys new files, changes them all, and then changes one. Each has its limit.
 func deployThrice(t *testing.T, page func(int) string, limits [3]cost) *deployer {
-	p := &deployer{T: t, d: serve(t, 2), page: page, stored: map[string]bool{}}
+	p := &deployer{T: t, d: serve(t, 2), page: page, contents: map[string][]byte{}}
 	for _, dir := range []string{spec.AppDir("docs"), spec.StoreDir("docs")} {
 		p.ok(os.MkdirAll(p.d.paths[0]+dir, 0o700))
 	}
+	p.ok(os.Chown(p.d.paths[0]+spec.AppDir("docs"), siteUser, siteUser))
 	for i, pages := range []int{siteFiles, siteFiles, 1} {
 		got, most := p.deploy(i+1, pages), limits[i]
 		t.Logf("deploy %d costs %+v", i+1, got)
@@ -165,7 +178,7 @@ func TestRequestsOfADeploy(t *testing.T) {
 	p := deployThrice(t, sitePage, [3]cost{{22 * n, 16 * n, n / 4}, {40 * n, 14 * n, n / 2}, {500, 350, 60}})
 
 	// The mount's stamps must show a write that keeps size and mtime, also before it is committed.
-	app := p.open()
+	app := p.open(0)
 	sum := p.prepare(app, 5, siteFiles)
 	page := sitePage(7)
 	info, err := app.Dir.Stat(page)
@@ -176,7 +189,7 @@ func TestRequestsOfADeploy(t *testing.T) {
 	_, err = f.WriteString("mine")
 	p.ok(err)
 	p.ok(app.Dir.Chtimes(page, info.ModTime(), info.ModTime()))
-	kept, err := p.open().Install(t.Context(), sum)
+	kept, err := p.open(1).Install(t.Context(), sum)
 	p.ok(err)
 	if text, _ := fs.ReadFile(app.Dir.FS(), page); len(kept) != 1 || !bytes.HasPrefix(text, []byte("mine")) {
 		t.Errorf("kept %q, and the page has %q", kept, text)

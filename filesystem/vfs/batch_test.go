@@ -71,3 +71,49 @@ func TestALateRenameOfABatchReplacesNoWriteAndFailsItsSync(t *testing.T) {
 		}
 	})
 }
+
+func TestAHeldNameChangesWithoutACallToTheLeader(t *testing.T) {
+	withRivals(t, "hold", func(r *rivals) {
+		hold := func(names string) error {
+			return r.a.SetXattr(bg, &meta.SetXattr{Ino: r.dir, Name: record.XattrHold, Value: []byte(names), Replace: true})
+		}
+		r.listJobs(20)
+		thread := asThread(100)
+		r.ask(thread, record.XattrBatchNames)
+		r.ok(hold("0/missing"))
+		before := r.a.Stats().Journal
+		r.ok(r.a.Rename(thread, &meta.Rename{OldParent: r.dir, OldName: "7", NewParent: r.dir, NewName: "0"}))
+		if after := r.a.Stats().Journal; after.Taken != before.Taken || after.Local == before.Local {
+			r.Errorf("the journal had %+v, and has %+v", before, after)
+		}
+		for _, names := range []string{"", "a//b", "..", "a/b/c/d/e"} {
+			if hold(names) == nil {
+				r.Errorf("it takes %q", names)
+			}
+		}
+		if _, err := r.b.Lookup(bg, r.dir, "7"); err == nil {
+			r.Error("the other machine still finds the old name")
+		}
+	})
+}
+
+func TestABatchOutlastsASlowChange(t *testing.T) {
+	withRivals(t, "slow", func(r *rivals) {
+		r.listJobs(3)
+		thread := asThread(100)
+		rename := func(name string) error {
+			return r.a.Rename(thread, &meta.Rename{OldParent: r.dir, OldName: name, NewParent: r.dir, NewName: "new" + name})
+		}
+		r.ask(thread, record.XattrBatchNames)
+		r.cut.Store(true)
+		time.AfterFunc(2500*time.Millisecond, func() {
+			r.ask(asThread(101), record.XattrBatchEnd) // it forgets the idle batches
+			r.cut.Store(false)
+		})
+		r.ok(rename("0"))
+		r.ok(rename("1"))
+		if r.waits(func() error { return rename("2") }) {
+			r.Error("the batch has ended")
+		}
+	})
+}

@@ -24,7 +24,8 @@
 //  4. It renames each file into place, and each new directory with all that is in it (swap.go).
 //
 // All these changes of names are batches (parallel.go): the install syncs after each step, so none
-// of them waits for a commit of its own.
+// of them waits for a commit of its own. Nor does a rename wait for its leases, which are taken a
+// few directories ahead.
 //
 // To exchange a whole directory would be quicker. But bind mounts, exports, share links and running
 // jobs hold its inode, on any machine. So a directory that both releases have stays the same one.

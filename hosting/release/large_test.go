@@ -174,15 +174,17 @@ func TestAnInstallFromSeveralShelvesIsMendedAfterACut(t *testing.T) {
 	wide := func(mark string) files {
 		all := files{"b/link": "->" + mark, "c/only-" + mark + "/deep/0": mark, "c/0": mark}
 		for i := range shelfSize {
-			all[fmt.Sprint("a/", i)] = mark
+			all[fmt.Sprint("a/", i)], all[fmt.Sprint("d/", i)] = mark, mark
 		}
+		all["d/link"] = "->" + mark // so it needs two shelves
 		return all
 	}
 	r := newRig(t)
 	r.deploy(wide("a"))
 	sum := r.prepare(wide("b"))
-	if _, err := r.Dir.Stat(r.preparedName(sum) + "/1"); err != nil {
-		t.Fatal(err)
+	for _, shelf := range []string{"1", "wide1-0", "wide1-1"} {
+		_, err := r.Dir.Stat(path.Join(r.preparedName(sum), shelf))
+		r.ok(err)
 	}
 	cut := errors.New("the power has failed")
 	var steps atomic.Int64

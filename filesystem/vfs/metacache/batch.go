@@ -52,23 +52,13 @@ func (bs *batches) SetBatch(thread uint32, kind BatchKind) {
 	bs.byThread[thread] = threadBatch{kind, time.Now()}
 }
 
-// includes reports whether a change of names belongs to its thread's batch, and then extends that.
-func (bs *batches) includes(thread uint32, op meta.Op) bool {
+// kindOf returns that of the batch to which a thread's change of names belongs, or NoBatch.
+func (bs *batches) kindOf(thread uint32, op meta.Op) BatchKind {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	b, begun := bs.byThread[thread]
-	if !begun || b.kind == BatchOfRemovals && !isRemoval(op) || time.Since(b.last) >= batchIdle {
-		return false
+	b := bs.byThread[thread]
+	if b.kind == BatchOfRemovals && !isRemoval(op) || time.Since(b.last) >= batchIdle {
+		return NoBatch
 	}
-	bs.byThread[thread] = threadBatch{b.kind, time.Now()}
-	return true
-}
-
-// extend is called when a change of a batch ends. Its thread was not idle, however long it took.
-func (bs *batches) extend(thread uint32) {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	if b, begun := bs.byThread[thread]; begun {
-		bs.byThread[thread] = threadBatch{b.kind, time.Now()}
-	}
+	return b.kind
 }

@@ -334,10 +334,11 @@ func (st *State) changeName(ctx context.Context, s *session.Session, op meta.Op)
 	if unknown && w == ifShared {
 		w = always
 	}
-	batched := st.batches.includes(thread, op)
+	batch := st.batches.kindOf(thread, op)
+	batched := batch != NoBatch
 	if batched {
 		w = never
-		defer st.batches.extend(thread)
+		defer st.batches.SetBatch(thread, batch) // its thread was not idle, however long this takes
 	}
 	r, done, err := st.applier.apply(ctx, s, op, w)
 	quick := !done && st.taker.hurried(ctx, op)
