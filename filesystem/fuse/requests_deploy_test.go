@@ -169,13 +169,14 @@ func deployThrice(t *testing.T, page func(int) string, limits [3]cost) *deployer
 
 func TestRequestsOfADeployOfPackages(t *testing.T) {
 	const n = siteFiles
-	deployThrice(t, packageFile, [3]cost{{24 * n, 18 * n, n / 4}, {44 * n, 14 * n, n}, {500, 350, 60}})
+	deployThrice(t, packageFile, [3]cost{{11 * n, 11 * n, n / 8}, {34 * n, 13 * n, n / 2}, {400, 300, 50}})
 }
 
-// The limits leave room for a slow host, on which the kernel forgets what a listing has told it.
+// The limits leave room for a slow host, on which the kernel forgets what a listing has told it,
+// and for kernels that ask for a directory's attributes after each change.
 func TestRequestsOfADeploy(t *testing.T) {
 	const n = siteFiles
-	p := deployThrice(t, sitePage, [3]cost{{22 * n, 16 * n, n / 4}, {40 * n, 14 * n, n / 2}, {500, 350, 60}})
+	p := deployThrice(t, sitePage, [3]cost{{9 * n, 9 * n, n / 8}, {24 * n, 9 * n, n / 4}, {400, 300, 50}})
 
 	// The mount's stamps must show a write that keeps size and mtime, also before it is committed.
 	app := p.open(0)

@@ -98,9 +98,6 @@ func (ap *applier) finishPut(ctx context.Context, s *session.Session, op meta.Op
 	return nil, err != nil, err
 }
 
-// maxTakes limits the lease requests for one operation.
-const maxTakes = 6
-
 // takeAndApply requests the leases that an operation lacks, and then applies it. done is false if
 // the leases are not worth requesting or were not granted.
 func (ap *applier) takeAndApply(ctx context.Context, s *session.Session, op meta.Op) (r meta.Reply, done bool, err error) {

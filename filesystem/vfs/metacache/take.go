@@ -90,6 +90,9 @@ type missingLease struct {
 	from      uint64 // the cookie to start at
 }
 
+// maxTakes limits the lease requests for one operation.
+const maxTakes = 6
+
 // takeFor requests the inode numbers or exclusive leases that an operation lacks. It returns false
 // if it got none and there is nothing else to try. Unless the caller is hurried, it leaves
 // other machines their leases on directories.
