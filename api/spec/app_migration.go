@@ -109,3 +109,14 @@ func StartLine(r Release) string {
 func MigrationEndLine(r Release) string {
 	return fmt.Sprintf("the migration to release %d has ended", r.Number)
 }
+
+// PHPMigrationCommand is that of a PHP application's migration, so that a machine without PHP
+// stays out.
+const PHPMigrationCommand = "php"
+
+// MigratesAnywhere reports whether the service is the migration of an application that runs on many
+// machines. Any other application stays on the machine of its migration, so that is worth a choice.
+func (s Service) MigratesAnywhere() bool {
+	isPHP := len(s.Command) == 1 && s.Command[0] == PHPMigrationCommand
+	return s.Release.Paused && (s.Release.Copies != 0 || isPHP)
+}

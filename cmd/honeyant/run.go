@@ -170,7 +170,7 @@ func (f *runFlags) run(ctx context.Context, o *options, spec failover.GuardSpec)
 	machine := &supervisor.Candidate{Dir: dir, Latest: f.latest, Containers: spec.Containers.Processes}
 	f.standFor(ctx, &colony, machine)
 	r := failover.Runner{Colony: colony, Timeout: f.timeout, StopSignal: spec.StopSignal, StopTimeout: spec.StopTimeout, Signals: signals, Say: say, Health: colony.Health,
-		Processes: machine.Processes, Replaced: f.replaced,
+		Processes: machine.Processes, Replaced: f.replaced, Depart: colony.Depart,
 		Start: func(epoch uint64, until time.Time) (failover.Process, error) {
 			if err := failover.CheckFree(f.port); err != nil {
 				return nil, err

@@ -61,6 +61,11 @@ func (ls *leaderServices) stored(ctx context.Context, scheduler *failover.Schedu
 		_ = json.Unmarshal(e.Value, &s.Record)
 	}
 	s.Version, err = ls.version(ctx, p.Path)
+	if s.Version != 0 && scheduler.Vacant(p.Dir) {
+		var def spec.Service
+		e, _ := ls.records().Get(ctx, registry.Query{Key: spec.ServiceKey(parse.UnescapePath(p.Path))})
+		s.Anywhere = json.Unmarshal(e.Value, &def) == nil && def.MigratesAnywhere()
+	}
 	return s, err
 }
 

@@ -25,6 +25,8 @@ import (
 const (
 	// unablePatience is how long all machines may say that they cannot run the migration.
 	unablePatience = 15 * time.Second
+	// claimPatience is how long a machine may take to begin, before all are asked what they lack.
+	claimPatience = time.Second
 	// leaveDeadline is how long the service may take to end, before the procedure counts as stuck.
 	leaveDeadline = 2 * time.Minute
 )
@@ -35,7 +37,7 @@ func migrationService(r *spec.ReleaseRecord, uid uint32) spec.Service {
 	appSpec.Port, named.Paused = 0, true
 	appSpec.PortAccess, appSpec.OpenPorts, appSpec.AllowFrom = "", nil, nil
 	if appSpec.Kind == spec.PHPApp {
-		appSpec.Command = []string{"php"}
+		appSpec.Command = []string{spec.PHPMigrationCommand}
 	}
 	return supervisor.Definition(named, &appSpec, uid)
 }
@@ -65,7 +67,7 @@ func (m *migration) run(ctx context.Context) error {
 			return true, err
 		}
 		var machines []spec.Machine
-		if run.Claim == "" {
+		if run.Claim == "" && time.Since(began) > claimPatience {
 			err = spec.HostingMachinesMethod.Query(ctx, m.Call, &machines)
 		}
 		if why := w.giveUp(run, machines, s.Path); why != "" && err == nil {

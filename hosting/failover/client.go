@@ -71,6 +71,16 @@ func (c Client) Report(ctx context.Context, running bool) (o Order, err error) {
 	return o, err
 }
 
+// Depart is for Runner.Depart.
+func (c Client) Depart(ctx context.Context) {
+	if c.Candidate == nil { // only a stored service is paused
+		return
+	}
+	r := c.report(false)
+	r.Last = true
+	_ = ServiceReportMethod.Call(ctx, c.Call, r, nil) // see departDeadline
+}
+
 // Take implements Colony.
 func (c Client) Take(ctx context.Context, force bool) (uint64, error) {
 	var o api.Ownership

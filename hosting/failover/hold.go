@@ -40,7 +40,7 @@ func (b *Scheduler) beginHold(r Report, owner Owner) <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.services[r.Dir]
-	if s == nil || s.owner != owner || !s.runs() || s.runners[r.Node].waits < 2 || b.held[r.Node] == mostHolds {
+	if s == nil || r.Last || s.owner != owner || !s.runs() || s.runners[r.Node].waits < 2 || b.held[r.Node] == mostHolds {
 		return nil
 	}
 	b.held[r.Node]++

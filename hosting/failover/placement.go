@@ -135,7 +135,10 @@ func (s *service) yields(r Report, timeout time.Duration) bool {
 	if s.awaitsResident() {
 		return r.Node != s.resident || !s.current(r.Node)
 	}
-	if r.placed() && time.Since(s.gathering) < gatherTime {
+	if s.owner.Node == 0 && r.Node == s.resident && s.current(r.Node) && !s.unreached(r.Node) {
+		return false // after a long pause
+	}
+	if r.placed() && !r.Stored.Anywhere && time.Since(s.gathering) < gatherTime {
 		return true
 	}
 	if !s.present(s.next) {

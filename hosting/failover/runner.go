@@ -38,6 +38,8 @@ const (
 	margin = 500 * time.Millisecond
 	// releaseDeadline bounds the release. If that fails, another runner takes over by force.
 	releaseDeadline = 10 * time.Second
+	// departDeadline bounds the last report. Without that, the runner is missed after presentFor.
+	departDeadline = 500 * time.Millisecond
 )
 
 // Colony is what a runner needs of its daemon, for one directory.
@@ -80,6 +82,8 @@ type Runner struct {
 	// Replaced reports whether the runner is stopped only to make way for one with a newer
 	// definition. It may be nil.
 	Replaced func() bool
+	// Depart sends the last report, for which a pause waits. It may be nil.
+	Depart func(context.Context)
 
 	said   string
 	claims bool   // the machine may own the directory through this runner
@@ -99,6 +103,7 @@ func (r *Runner) say(format string, args ...any) {
 // itself or after a signal, and 0 if a signal stops it on standby. Where the scheduler places the
 // command, only a signal ends the runner.
 func (r *Runner) Run(ctx context.Context) (code int, err error) {
+	defer r.depart(ctx)
 	for {
 		t, err := r.standBy(ctx)
 		if t == nil {
@@ -118,6 +123,16 @@ func (r *Runner) Run(ctx context.Context) (code int, err error) {
 			return out.Code, nil
 		}
 	}
+}
+
+// depart is silent if the machine may own the directory, or a take may still be on its way.
+func (r *Runner) depart(ctx context.Context) {
+	if r.Depart == nil || r.claims {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, departDeadline)
+	defer cancel()
+	r.Depart(ctx)
 }
 
 // answer is the outcome of a report.

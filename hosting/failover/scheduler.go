@@ -47,6 +47,8 @@ type Report struct {
 	Listener
 	Standing MachineState `json:"standing,omitzero"`
 	Stored   Stored       `json:"-"` // the leader fills that in
+	// Last is true if the runner ends now. It owns nothing, and takes nothing any more.
+	Last bool `json:"last,omitempty"`
 }
 
 // Listener is the port of a command, if its runner knows one.
@@ -138,11 +140,13 @@ type heard struct {
 
 	version  uint64    // of the definition that it follows
 	punctual time.Time // since when it has been present
+	ended    bool      // it has sent its last report
 }
 
+// present overlooks the end of a runner while the service is defined, since the next one follows.
 func (s *service) present(id honeyant.NodeID) bool {
 	r, ok := s.runners[id]
-	return ok && time.Since(r.at) < presentFor
+	return ok && !(r.ended && s.removed) && time.Since(r.at) < presentFor
 }
 
 func (s *service) runs() bool { return s.present(s.owner.Node) && s.runners[s.owner.Node].Running }
@@ -159,6 +163,8 @@ func (b *Scheduler) Report(r Report, owner Owner, asked time.Time) (Verb, Owner)
 	defer b.mu.Unlock()
 	s, now := b.services[r.Dir], time.Now()
 	switch {
+	case s == nil && r.Last:
+		return Wait, owner
 	case s == nil:
 		if b.forget(); b.services == nil {
 			b.services, b.held = map[honeyant.Ino]*service{}, map[honeyant.NodeID]int{}
@@ -179,6 +185,10 @@ func (b *Scheduler) Report(r Report, owner Owner, asked time.Time) (Verb, Owner)
 	}
 	waits := s.runners[r.Node].waits
 	s.define(r.Stored.Version, asked)
+	if r.Last {
+		s.noteEnd(r)
+		return Wait, s.owner
+	}
 	s.hear(r)
 	s.noteAnswer()
 	s.expire()
@@ -188,6 +198,14 @@ func (b *Scheduler) Report(r Report, owner Owner, asked time.Time) (Verb, Owner)
 		s.runners[r.Node] = s.last
 	}
 	return verb, s.owner
+}
+
+// noteEnd ignores a late report if the runner of another definition has followed.
+func (s *service) noteEnd(r Report) {
+	if h, known := s.runners[r.Node]; known && h.Standing.Version == r.Standing.Version {
+		h.ended = true
+		s.runners[r.Node] = h
+	}
 }
 
 func (s *service) hear(r Report) {
@@ -232,6 +250,8 @@ func (s *service) order(r Report) Verb {
 		return Keep
 	case s.ousted && time.Since(s.learned) < presentFor:
 		return Wait // for that command to be killed, and for whoever is taking the directory by force
+	case s.owner.Node == 0 && s.removed && r.placed():
+		return Wait // for its own end
 	case s.owner.Node == 0 && s.yields(r, timeout):
 		return Wait
 	case s.owner.Node == 0:

@@ -53,6 +53,9 @@ func (r Record) clone() Record {
 type Stored struct {
 	Version uint64 // of the definition; 0: there is none
 	Record  Record // needed only if the scheduler does not know the directory
+	// Anywhere lets the first runner have it, without a wait for the others. It is needed only
+	// while the directory is Vacant.
+	Anywhere bool
 }
 
 // run is the owner's present or last run of the command.
@@ -178,6 +181,13 @@ func (b *Scheduler) Knows(dir honeyant.Ino) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.services[dir] != nil
+}
+
+// Vacant reports whether the scheduler knows of no owner of a directory.
+func (b *Scheduler) Vacant(dir honeyant.Ino) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.services[dir] == nil || b.services[dir].owner.Node == 0
 }
 
 // Records returns those of all directories that it knows, but for removed services.
