@@ -28,6 +28,8 @@ const (
 	silence = 3*spec.ServiceReportPace + 5*time.Second
 	// keepPace is the time between rounds while there are services.
 	keepPace = 3 * time.Second
+	// A start fails while the unit still stops. The pause before the next try grows from startPace.
+	startPace = 20 * time.Millisecond
 )
 
 // Units follows the definitions. Note is safe for concurrent use.
@@ -40,6 +42,7 @@ type Units struct {
 	mount    func() string
 	log      *slog.Logger
 	renewed  map[string]bool // by path: its older runner was restarted
+	recent   map[string]bool // the paths that the last round has found defined or paused
 
 	wake  chan struct{}
 	mu    sync.Mutex
@@ -83,7 +86,7 @@ func (k *Units) Run(ctx context.Context, colony registry.Client) {
 		} else {
 			lists <- nil
 		}
-		k.keep(period, lists, changed)
+		k.keep(period, colony, lists, changed)
 		cancel()
 		follower.Wait()
 	}
@@ -116,14 +119,15 @@ func listServices(ctx context.Context, colony registry.Client) (all []definition
 }
 
 // keep does nothing before the first list, and returns when the consent changes.
-func (k *Units) keep(ctx context.Context, lists <-chan []definition, changed <-chan struct{}) {
+func (k *Units) keep(ctx context.Context, colony registry.Client, lists <-chan []definition, changed <-chan struct{}) {
 	var all []definition
 	var reports <-chan struct{}
 	var again <-chan time.Time
+	var refusals int // of starts, since the last list
 	for {
 		select {
 		case all = <-lists:
-			reports = k.wake
+			reports, refusals = k.wake, 0
 		case <-reports:
 		case <-again:
 		case <-changed:
@@ -132,15 +136,20 @@ func (k *Units) keep(ctx context.Context, lists <-chan []definition, changed <-c
 			return
 		}
 		again = nil
-		settled := k.round(ctx, all)
-		if !settled || len(all) > 0 {
+		hasPaused := k.sparePaused(ctx, colony, all)
+		settled, started := k.round(ctx, all)
+		switch {
+		case !started:
+			again = time.After(wait.Nth(refusals, startPace, keepPace))
+			refusals++
+		case !settled || hasPaused || len(all) > 0:
 			again = worker.After(keepPace)
 		}
 	}
 }
 
-// round reports whether all units that should go are gone.
-func (k *Units) round(ctx context.Context, all []definition) (settled bool) {
+// round reports whether all units that should go are gone, and whether all others were started.
+func (k *Units) round(ctx context.Context, all []definition) (settled, started bool) {
 	mount := k.mount()
 	var failed map[string]error
 	var err error
@@ -161,7 +170,8 @@ func (k *Units) round(ctx context.Context, all []definition) (settled bool) {
 	reports := k.reports(all, mount, failed)
 	k.replaceOutdated(ctx, all, reports)
 	k.reporter.SetServices(reports)
-	return err == nil
+	maps.DeleteFunc(failed, func(_ string, fault error) bool { return fault == nil })
+	return err == nil, len(failed) == 0
 }
 
 func (k *Units) reports(all []definition, mount string, failed map[string]error) (reports []spec.ServiceReport) {

@@ -60,6 +60,9 @@ type Systemd struct {
 
 	loaded  map[string]string // the text of each unit that this daemon has had systemd read
 	started map[string]bool   // the units that it has started with that text
+	// spared has the units that are stopped but stay loaded, since their services return soon. The
+	// value is true once systemd has taken the stop.
+	spared map[string]bool
 }
 
 // OwnSystemd returns nil unless this process is honeyant.service. A daemon that was started by hand
@@ -91,6 +94,7 @@ func (d *Systemd) Keep(ctx context.Context, mount string, all []spec.Service) (f
 	failed, wanted := map[string]error{}, map[string]string{}
 	for _, s := range all {
 		wanted[s.Unit()] = d.text(mount, &s)
+		delete(d.spared, s.Unit())
 	}
 	if d.loaded == nil {
 		d.loaded, d.started = map[string]string{}, map[string]bool{}
@@ -139,8 +143,12 @@ func (d *Systemd) removeOthers(ctx context.Context, wanted map[string]string) (r
 		if !bytes.HasPrefix(text, []byte(unitMark)) {
 			continue
 		}
-		delete(d.loaded, unit)
 		delete(d.started, unit)
+		if _, isSpared := d.spared[unit]; isSpared {
+			err = errors.Join(err, d.stopSpared(ctx, unit))
+			continue
+		}
+		delete(d.loaded, unit)
 		_, fault := d.Systemctl(ctx, "stop", "--no-block", unit+".service")
 		state, _ := d.Systemctl(ctx, "show", "--value", "--property=ActiveState", unit+".service") // then it is asked again
 		if state != "inactive" && state != "failed" {
