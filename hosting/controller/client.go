@@ -105,7 +105,8 @@ func Actual(mount, dir string) string {
 
 func (c *Client) follow(ctx context.Context, id string) (spec.Change, error) {
 	for began := time.Now(); ; {
-		_ = wait.For(ctx, min(quickPace/5+time.Since(began)/40, time.Second)) // see below
+		waited := time.Since(began)
+		_ = wait.For(ctx, min(urgently(waited), quickPace/5+waited/40, time.Second)) // see below
 		var change spec.Change
 		err := ChangeGetMethod.Call(ctx, Patient(c.Call), id, &change)
 		if ctx.Err() != nil {

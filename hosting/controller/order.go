@@ -90,12 +90,12 @@ func (k *Coordinator) awaitGates(ctx context.Context, t *pendingChange) {
 func (k *Coordinator) awaitMachines(ctx context.Context, done func([]spec.Machine) bool) {
 	ctx, cancel := context.WithTimeout(ctx, gatePatience)
 	defer cancel()
-	for ctx.Err() == nil {
+	for began := time.Now(); ctx.Err() == nil; {
 		var machines []spec.Machine
 		err := spec.HostingMachinesMethod.Query(ctx, k.Call, &machines)
 		if err == nil && done(machines) {
 			return
 		}
-		_ = wait.For(ctx, quickPace) // the loop sees the end
+		_ = wait.For(ctx, min(urgently(time.Since(began)), quickPace)) // the loop sees the end
 	}
 }

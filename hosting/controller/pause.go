@@ -48,6 +48,7 @@ func (h *evaluation) holdPause(ctx context.Context) error {
 	if t.Worked {
 		return nil
 	}
+	c.stopping = true
 	for _, s := range h.steps {
 		if s.isSite() {
 			if h.mayServe(s) && c.age < stopPatience { // a machine that is silent for so long has no files
@@ -67,7 +68,7 @@ func (h *evaluation) holdPause(ctx context.Context) error {
 			return h.fail(ctx, h.state, t, []spec.Problem{why})
 		}
 	}
-	t.Worked = true
+	t.Worked, c.stopping = true, false
 	return h.journal.set(ctx, t, spec.Working)
 }
 

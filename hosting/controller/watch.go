@@ -18,6 +18,8 @@ const (
 	// The pause between rounds grows from quickPace after a request to slowPace.
 	quickPace = 250 * time.Millisecond
 	slowPace  = 2 * time.Second
+	// It grows from urgentPace while visitors wait for a stop, which often takes less than 0.1 s.
+	urgentPace = 10 * time.Millisecond
 	// roundDeadline bounds a round. The next one goes on with a large change.
 	roundDeadline = time.Minute
 	// longestTick is the most that one round counts.
@@ -77,6 +79,7 @@ type clocks struct {
 
 	age, well, slow, failed time.Duration
 	unasked                 time.Duration // of a pause
+	stopping                bool          // the last round has found a pause that waits for a stop
 	warming, faulty         time.Duration // for which visitors have waited for a part of a service
 	services                map[string]*serviceClocks
 	releases                map[string]*releaseClocks // by the key of a site
@@ -114,7 +117,7 @@ func (k *Coordinator) Run(ctx context.Context) {
 			k.Log.Debug("cannot look after the changes of sites and services", "error", err)
 		}
 		if open || err != nil {
-			again = time.After(min(quickPace+time.Since(woken)/20, slowPace))
+			again = time.After(roundPace(seen, time.Since(woken)))
 		}
 		select {
 		case <-k.wake:
@@ -125,6 +128,20 @@ func (k *Coordinator) Run(ctx context.Context) {
 		}
 	}
 }
+
+// roundPace returns the time until the next round, some time after the last request.
+func roundPace(seen map[string]*clocks, since time.Duration) time.Duration {
+	pace := min(quickPace+since/20, slowPace)
+	for _, c := range seen {
+		if c.stopping {
+			pace = min(pace, urgently(c.age))
+		}
+	}
+	return pace
+}
+
+// urgently returns a pause between two questions that prolongs a wait by a tenth at most.
+func urgently(waited time.Duration) time.Duration { return urgentPace + waited/10 }
 
 func (k *Coordinator) round(ctx context.Context, seen map[string]*clocks) (open bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, roundDeadline)
@@ -180,6 +197,7 @@ type evaluation struct {
 func (h *evaluation) hold(ctx context.Context) error {
 	t, b := h.trial, h.state
 	h.clocks.advance()
+	h.clocks.stopping = false
 	var waits bool
 	h.steps, waits = b.live(t)
 	overdue := time.Since(t.Began) - t.Trial
