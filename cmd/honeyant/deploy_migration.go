@@ -18,8 +18,8 @@ import (
 )
 
 // CheckAlone is for deploy.Migrator.
-func (l databaseLink) CheckAlone(ctx context.Context, db *spec.AppDatabase) error {
-	return l.client().CheckAlone(ctx, db)
+func (l databaseLink) CheckAlone(ctx context.Context, db *spec.AppDatabase, snapshot string) (bool, error) {
+	return l.client().CheckAlone(ctx, db, snapshot)
 }
 
 // Sessions is for deploy.Migrator.

@@ -53,7 +53,7 @@ type Request struct {
 	Hold       bool     `json:"hold,omitempty"`       // for Share
 	Extensions []string `json:"extensions,omitempty"` // for Stage: those that the dump makes
 	Version    string   `json:"version,omitempty"`    // for Convert
-	Snapshot   string   `json:"snapshot,omitempty"`   // for Save and Prepare
+	Snapshot   string   `json:"snapshot,omitempty"`   // for Save, Prepare and Alone
 	MayEmpty   bool     `json:"may_empty,omitempty"`  // for Prepare: volatile tables may lose their rows
 	// From is for Prepare and Switch: the database in the snapshot, if it is another.
 	From *spec.AppDatabase `json:"from,omitempty"`
@@ -75,6 +75,8 @@ type appEngine interface {
 	seal(ctx context.Context) (tableSummary, error)
 	summarize(ctx context.Context) (tableSummary, error)
 	save(ctx context.Context) error
+	// hasVolatile reports whether save has rows to write. It does all else that a snapshot needs.
+	hasVolatile(ctx context.Context) (bool, error)
 	usage(ctx context.Context) (map[string]Usage, error)
 	share(ctx context.Context) error
 }
@@ -191,7 +193,7 @@ func (j *job) change(ctx context.Context, e appEngine) error {
 	case Switch:
 		return e.switchOver(ctx)
 	case Alone:
-		return j.checkAlone(ctx)
+		return j.serveAlone(ctx, e)
 	case Discard:
 		return e.discard(ctx)
 	case Drop:

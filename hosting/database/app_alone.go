@@ -1,11 +1,12 @@
 // This file checks that nobody else writes to an application's database, before a failed migration
-// is undone. It only reads, and any error counts as "not alone".
+// is undone. It changes no row, and any error counts as "not alone".
 
 package database
 
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -20,6 +21,10 @@ const (
 	leavePatience = 3 * time.Second
 	// aloneDeadline bounds the question, since visitors wait meanwhile.
 	aloneDeadline = 30 * time.Second
+	// volatileDeadline bounds the search for volatile tables, which must not make the check fail.
+	volatileDeadline = 3 * time.Second
+	// allOnDisk answers Alone with a snapshot's name, if Save would have nothing to do.
+	allOnDisk = "all on disk\n"
 )
 
 // These print a line for each other user of the database {name}.
@@ -32,14 +37,34 @@ select distinct concat(user, ' has been let in') from mysql.tables_priv where db
 )
 
 // CheckAlone fails unless a database is only its stopped application's.
-func (c *Client) CheckAlone(ctx context.Context, db *spec.AppDatabase) error {
+// snapshot names one that follows at once, or is "". Most databases have no volatile tables, and
+// the same request finds that out. isWhole then says that the snapshot needs no WithAllRows.
+func (c *Client) CheckAlone(ctx context.Context, db *spec.AppDatabase, snapshot string) (isWhole bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, aloneDeadline)
 	defer cancel()
 	server, err := c.server(ctx, db)
 	if err != nil {
+		return false, err
+	}
+	var answer strings.Builder
+	alone := request(Alone, server, db, token())
+	alone.Snapshot, alone.Out = snapshot, &answer
+	err = c.Send(ctx, server, alone)
+	return err == nil && answer.String() == allOnDisk, err
+}
+
+// serveAlone leaves volatile rows, and any trouble with them, to Save. That may take much longer.
+func (j *job) serveAlone(ctx context.Context, e appEngine) error {
+	if err := j.checkAlone(ctx); err != nil || j.Snapshot == "" || j.Out == nil {
 		return err
 	}
-	return c.Send(ctx, server, request(Alone, server, db, token()))
+	ctx, cancel := context.WithTimeout(ctx, volatileDeadline)
+	defer cancel()
+	if hasAny, err := e.hasVolatile(ctx); err != nil || hasAny {
+		return nil
+	}
+	_, err := io.WriteString(j.Out, allOnDisk)
+	return err
 }
 
 func (j *job) checkAlone(ctx context.Context) error {

@@ -61,14 +61,18 @@ func (s mariaDBServer) memoryTables(ctx context.Context, leastRows int) ([]strin
 	return lines(names), err
 }
 
-// save first flushes the log, which a change of a sequence does not wait for. Without that, a
+// hasVolatile first flushes the log, which a change of a sequence does not wait for. Without that, a
 // sequence of the last second is unreadable in the snapshot.
-func (m mariaDBApp) save(ctx context.Context) error {
+func (m mariaDBApp) hasVolatile(ctx context.Context) (bool, error) {
 	if err := m.live().admin().tell(ctx, "flush local engine logs;"); err != nil {
-		return err
+		return false, err
 	}
 	tables, err := m.live().memoryTables(ctx, 0)
-	if len(tables) == 0 {
+	return len(tables) > 0, err
+}
+
+func (m mariaDBApp) save(ctx context.Context) error {
+	if hasAny, err := m.hasVolatile(ctx); !hasAny {
 		return err
 	}
 	return m.saveRows(func(out io.Writer) error { return m.live().reader(m.Database.Password).writeVolatileRows(ctx, out) })

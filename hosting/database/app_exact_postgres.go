@@ -65,6 +65,11 @@ func (p postgresApp) unloggedDump(ctx context.Context, database string) (_ tool,
 	return dump.with(patterns...), len(patterns) > 0, err
 }
 
+func (p postgresApp) hasVolatile(ctx context.Context) (bool, error) {
+	_, hasAny, err := p.unloggedDump(ctx, p.name)
+	return hasAny, err
+}
+
 func (p postgresApp) save(ctx context.Context) error {
 	found, err := p.has(ctx, p.live(), p.name)
 	if !found {

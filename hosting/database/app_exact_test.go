@@ -24,6 +24,11 @@ func (r *rig) returnsExactly(types, damage, proof, inexact string) (db, odd *spe
 	r.own(odd, inexact, "")
 	r.own(db, sample(t, types), "")
 	want := r.ask(db, proof)
+	for one, isOnDisk := range map[*spec.AppDatabase]bool{db: false, odd: true} {
+		if isWhole, err := r.CheckAlone(ctx, one, "deploy"); err != nil || isWhole != isOnDisk {
+			t.Errorf("%s has all its rows on disk: %t, %v", one.Name, isWhole, err)
+		}
+	}
 	check(t, r.WithAllRows(ctx, db, "deploy", func() error {
 		r.snapshot("deploy")
 		return nil

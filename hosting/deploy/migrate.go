@@ -30,7 +30,7 @@ const migrationLimit = time.Hour
 type Migrator interface {
 	Databases
 	// CheckAlone fails if a database has another user. See database.Client.
-	CheckAlone(ctx context.Context, db *spec.AppDatabase) error
+	CheckAlone(ctx context.Context, db *spec.AppDatabase, snapshot string) (isWhole bool, _ error)
 	// Sessions names the machines with an open `app exec`. See remote.Client.
 	Sessions(ctx context.Context, app string) ([]string, error)
 }
@@ -116,6 +116,7 @@ type migration struct {
 	plan     migrateOrder
 	machines Migrator
 	spec.Migrated
+	isWhole bool // this process has just found that the database has all its rows on disk
 }
 
 // MigrateScript returns the steps of spec.MigrationKind.
@@ -137,7 +138,7 @@ func MigrateScript(machines Migrator) controller.Script {
 			{Do: m.awaitJobs},
 			{Do: m.noteStart},
 			{Do: m.forgetRun},
-			{Say: "Taking a snapshot of its data...", Do: m.save},
+			{Say: "Taking a snapshot of its data...", Do: m.saveOnce},
 			{Say: "Running its migration...", Do: m.run, Final: true},
 			{Do: m.endService},
 			{Do: m.startRelease},
@@ -183,6 +184,16 @@ func (m *migration) pause(ctx context.Context) error {
 	pause := m.plan.Pause
 	pause.ID, pause.Migration = m.procedure.PauseID(), true
 	return m.Changes.Pause(ctx, pause)
+}
+
+// saveOnce spares the visitors a second request to the database's server. Only the first try can
+// rely on the check before it.
+func (m *migration) saveOnce(ctx context.Context) error {
+	if m.isWhole && m.Doubt == "" { // else somebody may have made a volatile table since
+		m.Rows = nil
+	}
+	defer func() { m.Rows, m.isWhole = m.machines, false }()
+	return m.save(ctx)
 }
 
 // endPause does nothing if the release has taken the pause's place.

@@ -67,12 +67,19 @@ func (m *migration) inquire(ctx context.Context, steps ...func(context.Context) 
 
 // noteStart follows the pause.
 func (m *migration) noteStart(ctx context.Context) error {
-	return m.inquire(ctx, m.noteAbsent, m.noteWriters)
+	return m.inquire(ctx, m.noteAbsent, m.noteWriters(spec.DatabaseSnapshot(m.plan.App, m.plan.Number)))
 }
 
-// noteWriters looks for those who go on while the application is stopped.
-func (m *migration) noteWriters(ctx context.Context) error {
-	return m.inquire(ctx, m.noteSessions, m.withDatabase(m.noteDatabaseUsers), m.noteNeighbours, m.noteExports)
+// noteWriters looks for those who go on while the application is stopped. snapshot names that
+// of the database, if it follows.
+func (m *migration) noteWriters(snapshot string) func(context.Context) error {
+	users := func(ctx context.Context, db *spec.AppDatabase) error {
+		m.noteDatabaseUsers(ctx, db, snapshot)
+		return nil
+	}
+	return func(ctx context.Context) error {
+		return m.inquire(ctx, m.noteSessions, m.withDatabase(users), m.noteNeighbours, m.noteExports)
+	}
 }
 
 // noteAbsent finds a machine that the pause has not waited for. When that one returns, its gate
@@ -107,11 +114,12 @@ func (m *migration) noteSessions(ctx context.Context) error {
 	return nil
 }
 
-func (m *migration) noteDatabaseUsers(ctx context.Context, db *spec.AppDatabase) error {
-	if err := m.machines.CheckAlone(ctx, db); err != nil {
+func (m *migration) noteDatabaseUsers(ctx context.Context, db *spec.AppDatabase, snapshot string) {
+	isWhole, err := m.machines.CheckAlone(ctx, db, snapshot)
+	if err != nil {
 		m.doubt("its database may have another user: " + honeyant.Plain(err))
 	}
-	return nil
+	m.isWhole = isWhole
 }
 
 // judge decides whether the data go back.
@@ -127,7 +135,7 @@ func (m *migration) judge(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := m.inquire(ctx, m.noteRunning, m.noteLocalData, m.noteWriters); err != nil {
+	if err := m.inquire(ctx, m.noteRunning, m.noteLocalData, m.noteWriters("")); err != nil {
 		return err
 	}
 	m.Undone = m.Doubt == ""

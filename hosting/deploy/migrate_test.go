@@ -26,6 +26,7 @@ type migrator struct {
 	failure    string // of the migration
 	hangs      bool
 	visited    bool
+	onDisk     bool // the database has no volatile tables
 	shells     []string
 	otherUser  error
 	unprepared error
@@ -56,8 +57,11 @@ func (m *migrator) keepFiles(params, result any) {
 	}
 }
 
-func (m *migrator) CheckAlone(context.Context, *spec.AppDatabase) error { return m.otherUser }
-func (m *migrator) Sessions(context.Context, string) ([]string, error)  { return m.shells, nil }
+func (m *migrator) CheckAlone(_ context.Context, _ *spec.AppDatabase, snapshot string) (bool, error) {
+	return m.onDisk && snapshot != "", m.otherUser
+}
+
+func (m *migrator) Sessions(context.Context, string) ([]string, error) { return m.shells, nil }
 
 func (m *migrator) Prepare(ctx context.Context, db *spec.AppDatabase, name string, mayEmpty bool) (func(context.Context) error, error) {
 	if m.unprepared != nil {

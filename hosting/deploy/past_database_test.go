@@ -63,3 +63,21 @@ func TestARollbackEmptiesTablesOnlyOnRequest(t *testing.T) {
 		r.runs(4, "index.php=1")
 	})
 }
+
+func TestADatabaseWithAllRowsOnDiskIsAskedOnceInThePause(t *testing.T) {
+	for _, c := range []struct {
+		shells, want []string
+	}{
+		{nil, []string{"app.shop.3.failed.db"}}, // the migration may have made such a table
+		{[]string{"web1"}, []string{"app.shop.3.db"}},
+	} {
+		playMigration(t, func(m *migrator) {
+			m.failure, m.onDisk, m.shells = "no such column", true, c.shells
+			m.send("index.php=3", migrating)
+			events, _ := m.outcome()
+			if !slices.Equal(m.complete, c.want) || !strings.HasPrefix(events, migratedEvents) {
+				t.Errorf("%q after %s; want %q", m.complete, events, c.want)
+			}
+		})
+	}
+}
