@@ -43,7 +43,7 @@ func (n builder) keepServices() {
 		children := agent.Children{NodeDir: n.path, Mount: func() string { return mounts.Follow()() }, Scope: systemd != nil, Log: n.log}
 		colony := registry.Client{Call: n.units.Daemon}
 		n.start((&agent.Gates{NodeDir: n.path, Reporter: n.hosting, Colony: colony, Pools: pools, Install: children.Install,
-			Reroute: n.forwarder.Reroute, Log: n.log}).Run)
+			Reroute: n.forwarder.Reroute, Refresh: n.forwarder.Refresh, Log: n.log}).Run)
 		n.start(func(ctx context.Context) { agent.SweepCopies(ctx, n.commands.Registry(), n.path) })
 		n.start((&agent.MemoryWatch{Reporter: n.hosting, Colony: n.commands.Registry(), Mount: mounts.Follow(), Log: n.log}).Run)
 		n.start(func(ctx context.Context) { build.Machine{NodeDir: n.path}.Sweep(ctx, n.commands.Registry(), n.log) })

@@ -45,6 +45,7 @@ type Gates struct {
 	// Install gives the directory of an application its release, unless its sites name another one.
 	Install func(ctx context.Context, r spec.Release, uid uint32) error
 	Reroute func(dir string) // forward.Forwarder.Reroute
+	Refresh func()           // forward.Forwarder.Refresh; may be nil
 	Log     *slog.Logger
 
 	passages map[string]*passage // by application; only Run touches it

@@ -85,6 +85,9 @@ func (p *passage) run(ctx context.Context) {
 		return
 	}
 	p.tell(spec.GateClosed)
+	if p.service && !p.release.Paused && p.Refresh != nil { // a pause has closed the service's listener
+		p.Refresh()
+	}
 	switch {
 	case p.release.Paused:
 		return

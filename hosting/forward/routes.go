@@ -30,6 +30,14 @@ func (f *Forwarder) Hear(stamp uint64) {
 	}
 }
 
+// Refresh fetches the routes without a wait for the next stamp. That one is then news in any case,
+// since the services may return to the last.
+func (f *Forwarder) Refresh() {
+	const noStamp = 2 // each is odd, or 0
+	f.stamp.Store(noStamp)
+	wait.Wake(f.wake)
+}
+
 func (f *Forwarder) followRoutes(ctx context.Context) {
 	for {
 		select {
