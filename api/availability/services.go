@@ -27,6 +27,8 @@ type Run struct {
 	Free    map[string]int64  // the memory of those of Standby, as far as it is known
 
 	Copies *spec.Copies // nil unless it is an application in copies; see RunOfCopies
+	// Migrates marks the service that migrates such an application. It cannot be rehearsed.
+	Migrates bool
 }
 
 // Log returns the command that shows the log of a stored service.

@@ -186,6 +186,8 @@ func (s *Service) part(name string) part {
 		p.why = name + " is starting"
 	case s.State == Unknown:
 		p.why = name + " has not been seen to work"
+	case s.Migrates:
+		p.canLose, p.why = 0, "its migration runs"
 	case len(s.Faults) > 0:
 		p.why = "a part of " + name + " fails"
 	case len(s.LocalData) > 0:

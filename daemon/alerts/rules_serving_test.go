@@ -70,7 +70,10 @@ func TestTheAlertsOfCopies(t *testing.T) {
 			change: func(h hosts) { h.report(2).Services = []spec.ServiceReport{{Path: "/apps/shop", Preparing: true}} }},
 		"the spare is full": {asked: 1, states: "serving spare -", keys: warns, says: "It needs 100 MiB of memory. Free: 24 MiB on n2 (bob).",
 			change: func(h hosts) { h.Machines[1].Facts.Memory, h.Machines[1].Facts.MemoryUsed = 1<<30, 1000<<20 }},
-		"a pause":                 {asked: 3, states: "- - -", change: func(h hosts) { h.Hosting.Services = h.Hosting.Services[:1] }, standing: key, keys: key + " drop"},
+		"a pause": {asked: 3, states: "- - -", change: func(h hosts) { h.Hosting.Services = h.Hosting.Services[:1] }, standing: key, keys: key + " drop"},
+		"a migration": {asked: 3, states: "- - -", says: dbAlone, change: func(h hosts) {
+			h.Hosting.Services, h.db().Migrates, h.db().Untried = h.Hosting.Services[:1], true, h.db().Standby
+		}},
 		"it had no copies before": {asked: 2, states: "serving serving -", standing: "standby//apps/shop", keys: "standby//apps/shop drop"},
 	} {
 		h := newHosts()

@@ -25,7 +25,7 @@ func (v *hostingView) spares() {
 		case len(s.LocalData) > 0:
 			f.Title = "The service in " + path + " may have data outside the colony."
 			f.Cause, f.Do = quote(s.LocalData)
-		case s.State != availability.Served, s.Copies != nil: // see servingCopies
+		case s.State != availability.Served, s.Copies != nil, s.Migrates: // see servingCopies
 		case s.Cramped:
 			f.Title = "The service in " + path + " may not fit on another machine."
 			f.Cause, f.Do = v.memoryOf(s)

@@ -189,7 +189,7 @@ func (hs *hostingSource) addStored(ctx context.Context, p *picture) error {
 			p.services = append(p.services, api.ServiceStatus{Path: service.Path, State: failover.Ended, Standby: []string{}})
 		}
 		c.Services[i].Definition = availability.Definition{Name: service.Path, App: service.Release.App, Age: time.Since(e.Modified)}
-		c.Services[i].Unit = service.Unit()
+		c.Services[i].Unit, c.Services[i].Migrates = service.Unit(), service.Release.Copies != 0 && service.Release.Paused
 		services = append(services, service)
 	})
 	if err != nil {
