@@ -109,3 +109,10 @@ func TestTheSummaryNamesTheReleaseThatStops(t *testing.T) {
 		t.Errorf("in a pause: %+v", s)
 	}
 }
+
+func TestAPausePromisesNothing(t *testing.T) {
+	all := shop().Assess()
+	if v := all.OfApp(App{Sites: []string{":80"}, Paused: true}, Files{CanLose: 1, Certain: true}); v.State != Starting || v.CanLose > 0 {
+		t.Errorf("%+v", v)
+	}
+}

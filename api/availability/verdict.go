@@ -41,6 +41,7 @@ type App struct {
 	Database string // the path of its server, or ""
 	Recipe   string // of that server
 	Workers  []spec.WorkerStatus
+	Paused   bool // a migration or a restore has stopped its copies
 }
 
 // AddServer returns the advice for an application whose database server was removed.
@@ -114,6 +115,9 @@ func (a *Assessment) weakestOf(app App, files Files) part {
 		return part{state: Down, why: "the server of its database was removed", do: app.AddServer()}
 	}
 	var parts []part
+	if app.Paused {
+		parts = append(parts, part{state: Starting, why: "a migration or a restore has paused it"})
+	}
 	var callers []*Machine // from which the next part is reached: first the gateways
 	for _, name := range app.Sites {
 		i := slices.IndexFunc(a.Sites, func(s Site) bool { return s.Name == name && !s.Local })
@@ -187,7 +191,7 @@ func (s *Service) part(name string) part {
 	case s.State == Unknown:
 		p.why = name + " has not been seen to work"
 	case s.Migrates:
-		p.canLose, p.why = 0, "its migration runs"
+		p.canLose, p.why = 0, "a migration runs"
 	case len(s.Faults) > 0:
 		p.why = "a part of " + name + " fails"
 	case len(s.LocalData) > 0:

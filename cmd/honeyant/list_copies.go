@@ -48,8 +48,11 @@ func showCopies(w io.Writer, name string, copies *spec.Copies, always bool) {
 	}
 	for _, one := range copies.All {
 		if one.State == spec.CopyFailing {
-			text := fmt.Sprintf("its copy of release %d has ended %d times in a row. The last time: %s", one.Release.Number, one.Exits, one.Failure)
+			text := fmt.Sprintf("its copy of release %d has ended %d times in a row. The last time: %s.", one.Release.Number, one.Exits, strings.TrimSuffix(one.Failure, "."))
 			showFaults(w, name, []deploy.UnableMachine{{Machine: one.Machine, Problem: spec.Problem{Text: text, Do: "Read its log there: " + spec.LogCommand(one.Release.App, "")}}})
+			if always { // the verdict follows
+				fmt.Fprintln(w)
+			}
 		}
 	}
 }

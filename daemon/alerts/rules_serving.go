@@ -40,6 +40,7 @@ func (v *hostingView) fewCopies(s *availability.Service) Finding {
 		f.Title = fmt.Sprintf("The copy of %s on %s keeps exiting.", app, t.Exiting[0].Machine)
 		f.Cause, f.Do = exits(s)
 		notice = t.Serving >= t.Expected && s.CanLose > 0 // another machine has taken its place
+		v.failsIf(&f, !notice)
 	case v.awaitsCopies(s):
 	case t.Short():
 		f.Title = fmt.Sprintf("Only %d of %d copies of %s %s.", t.Serving, t.Expected, app, plural(uint64(t.Serving), "serves", "serve"))

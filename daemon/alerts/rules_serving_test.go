@@ -57,7 +57,7 @@ func TestTheAlertsOfCopies(t *testing.T) {
 		"two of all lack it":      {asked: all, states: "serving - -", change: lacks(1, 2), keys: warns, says: "But 1 service may not."},
 		"all lack it":             {asked: all, states: "- - -", change: lacks(0, 1, 2), keys: down, says: "apt-get install nodejs"},
 		"a unit does not report":  {asked: all, states: "serving serving -", keys: warns, says: "does not report on n3"},
-		"a copy exits":            {asked: 3, states: "serving serving failing", keys: warns, says: "code 3. Read its log on n3 (eve): honeyant app logs shop"},
+		"a copy exits":            {asked: 3, states: "serving serving failing", keys: warns + " failing", says: "code 3. Read its log on n3 (eve): honeyant app logs shop"},
 		"a spare has replaced it": {asked: 2, states: "serving serving failing", keys: shown, says: "keeps exiting"},
 		"all exit":                {asked: 2, states: "failing failing starting", keys: down, says: "No copy of the application shop serves. Its copies keep exiting."},
 		"others start":            {asked: 3, states: "serving starting cramped"},
