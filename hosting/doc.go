@@ -18,8 +18,8 @@
 //     release put the files in place, starts PHP or the service's unit, and lets the requests go
 //     on.
 //  5. supervisor, in that unit, checks that the machine can run the service, and connects the
-//     service to its data. failover picks the one machine that runs it, compose drives its
-//     containers, and forward carries connections to it from each machine.
+//     service to its data. failover picks the one machine that runs it, or copies picks several.
+//     compose drives its containers, and forward carries connections to it from each machine.
 //  6. The gateways run health checks on the release, and all machines report to the leader.
 //     controller then keeps the release, or rolls the change back.
 //  7. api/availability works out from the same reports whether the application is served, and

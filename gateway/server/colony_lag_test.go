@@ -20,6 +20,11 @@ func TestTheSitesOfAReleaseWaitForTheGateToClose(t *testing.T) {
 		text, _ := json.Marshal(spec.Site{Name: "shop.test", Root: "/apps/shop", Release: r})
 		return []registry.Entry{{Key: spec.SiteKey("shop.test"), Value: text}}
 	}
+	copies := func(number int) spec.Release {
+		r := release(number)
+		r.Copies = 2
+		return r
+	}
 	for name, test := range map[string]struct {
 		before, now  []registry.Entry
 		closes, want time.Duration
@@ -28,6 +33,8 @@ func TestTheSitesOfAReleaseWaitForTheGateToClose(t *testing.T) {
 		"a daemon that hangs":        {sites(release(1)), sites(release(2)), time.Hour, gateLag},
 		"the release of the gate":    {sites(release(2)), sites(release(1)), time.Hour, 0},
 		"a site that stays as it is": {sites(release(2)), sites(release(2)), time.Hour, 0},
+		"the next one in copies":     {sites(copies(1)), sites(copies(2)), time.Hour, 0},
+		"the first one in copies":    {sites(release(1)), sites(copies(2)), time.Second, time.Second},
 		"a site of no application":   {nil, sites(spec.Release{}), time.Hour, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,6 +4,7 @@
 //	units*         a systemd unit for each service and each PHP pool
 //	gateway_unit*  the gateway's own service
 //	gates*         the step from one release to the next
+//	copies*        the releases on the local disk, from which copies run
 //	jobs*          the applications' scheduled jobs
 //
 // # From one release to the next

@@ -19,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/failover"
+	"github.com/honeyant/honeyant/hosting/forward"
 )
 
 // colony plays two machines with the application shop.
@@ -32,6 +33,7 @@ type colony struct {
 	full       bool
 	leaderless bool
 	board      string // the service's state
+	copies     *spec.Copies
 }
 
 type gateMachine struct {
@@ -59,7 +61,8 @@ func (c *colony) locked(f func()) {
 }
 
 func (m *gateMachine) start(dir string) {
-	k := &Gates{NodeDir: dir, Reporter: spec.NewReporter(), Colony: registry.Client{Call: m.c.call}, Pools: m, Install: m.c.install, Log: slog.New(slog.DiscardHandler)}
+	k := &Gates{NodeDir: dir, Reporter: spec.NewReporter(), Colony: registry.Client{Call: m.c.call}, Pools: m, Install: m.c.install,
+		Reroute: func(string) {}, Log: slog.New(slog.DiscardHandler)}
 	k.Reporter.SetAllowed(spec.AllowedRoles{Sites: true})
 	m.c.locked(func() { m.Gates = k })
 	ctx, cancel := context.WithCancel(m.c.Context())
@@ -112,7 +115,7 @@ func (c *colony) machines() (all []spec.Machine) {
 
 func (c *colony) call(ctx context.Context, method string, params, result any) error {
 	c.mu.Lock()
-	leaderless, state := c.leaderless, c.board
+	leaderless, state, copies := c.leaderless, c.board, c.copies
 	c.mu.Unlock()
 	switch {
 	case leaderless:
@@ -120,7 +123,9 @@ func (c *colony) call(ctx context.Context, method string, params, result any) er
 	case method == "hosting.machines":
 		*result.(*[]spec.Machine) = c.machines()
 	case method == "service.list":
-		*result.(*[]api.ServiceStatus) = []api.ServiceStatus{{Path: "/apps/shop", Node: "0", State: state}}
+		*result.(*[]api.ServiceStatus) = []api.ServiceStatus{{Path: "/apps/shop", Node: "0", State: state, Copies: copies}}
+	case method == "service.copies":
+		*result.(*forward.Targets) = forward.Targets{Release: copies.Served}
 	case method == "change.admit":
 		*result.(*bool) = c.admit(params.(spec.Release))
 	default:

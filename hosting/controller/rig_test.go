@@ -113,6 +113,7 @@ func (c *colony) reports() (status []api.ServiceStatus, _ []spec.Machine) {
 		def := c.acting(e)
 		e.Value = encode(def)
 		s := playService(e, &r)
+		playCopies(def, &s)
 		status = append(status, s)
 		serves[followed(def)] = s.State == failover.Running && def.Command[0] != "errors" && def.Verifier == ""
 	}
@@ -134,6 +135,11 @@ func (c *colony) reports() (status []api.ServiceStatus, _ []spec.Machine) {
 	b := spec.Machine{ID: "n2", Name: "b", Up: true, Heard: true, Report: r}
 	if c.facts["b stays open on 2"] {
 		b.Report.Gates = []spec.GateReport{{Release: shop(2).Sites[0].Release, State: spec.GateOpen}}
+	}
+	if site := r.Gateway.Sites; c.facts["2 errs on b"] && site[0].Release.Number == 2 {
+		tried := site[0]
+		tried.Beside, tried.TrialProblem = true, &spec.Problem{Text: "it answers 500"}
+		b.Report.Gateway = &spec.GatewayReport{Sites: []spec.SiteReport{tried}}
 	}
 	if c.facts["b is down"] {
 		b = spec.Machine{ID: "n2", Name: "b", Report: spec.Report{Allowed: r.Allowed}}

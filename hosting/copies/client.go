@@ -28,7 +28,7 @@ const (
 type Client struct {
 	// Call is api.Client.Call.
 	Call    func(ctx context.Context, method string, params, result any) error
-	Release spec.Release
+	Named   spec.Release
 	Port    int
 	Timeout time.Duration
 	Health  *failover.Health // of the Runner; nil without a port
@@ -61,7 +61,7 @@ func (c *Client) report() Report {
 	const settled = 2 * time.Second
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := Report{Release: c.Release, Port: c.Port, Timeout: c.Timeout, Running: !c.began.IsZero(), Draining: c.draining, Served: c.served}
+	r := Report{Release: c.Named, Port: c.Port, Timeout: c.Timeout, Running: !c.began.IsZero(), Draining: c.draining, Served: c.served}
 	r.Answers = r.Running && time.Since(c.began) >= settled
 	if c.Health != nil {
 		r.Answers = r.Running && c.Health.Serves()
@@ -87,7 +87,7 @@ func (c *Client) Report(ctx context.Context, _ bool) (failover.Order, error) {
 		return failover.Order{}, err
 	}
 	c.mu.Lock()
-	c.served, c.spare = o.Served == c.Release, o.Verb == failover.Wait
+	c.served, c.spare = o.Served == c.Named, o.Verb == failover.Wait
 	c.mu.Unlock()
 	c.Heard(o)
 	return o.Order, nil
@@ -104,6 +104,9 @@ func (c *Client) Close(ctx context.Context) {
 
 // Take implements failover.Colony.
 func (c *Client) Take(context.Context, bool) (uint64, error) { return 1, nil }
+
+// Release implements failover.Colony.
+func (c *Client) Release(context.Context, uint64) error { return nil }
 
 // Stay implements failover.Colony.
 func (c *Client) Stay(context.Context, uint64, time.Duration) error { return nil }
@@ -130,11 +133,3 @@ func (c *Client) Ended(_ context.Context, e failover.End) (exits int, _ error) {
 	c.failure = e.Cause
 	return c.exits, nil
 }
-
-// Colony returns the client as its Runner needs it.
-func (c *Client) Colony() failover.Colony { return colony{c} }
-
-// colony has the one method whose name a field of Client has taken.
-type colony struct{ *Client }
-
-func (colony) Release(context.Context, uint64) error { return nil }

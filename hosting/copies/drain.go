@@ -78,7 +78,7 @@ func (d *drained) drainThen(order func()) {
 	c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(d.ctx, drainLimit)
 	defer cancel()
-	route := forward.Route{Path: spec.AppDir(c.Release.App), Port: c.Port}
+	route := forward.Route{Path: spec.AppDir(c.Named.App), Port: c.Port}
 	for {
 		var open int
 		err := DrainMethod.Call(ctx, c.Call, route, &open)

@@ -94,6 +94,8 @@ func (t *tenure) whyKilled(out Outcome) string {
 	switch {
 	case out.Overdue:
 		return fmt.Sprintf("some of its processes did not stop within %s (--stop-timeout)", t.StopTimeout)
+	case out.Killed && t.IsCopy:
+		return fmt.Sprintf("the colony has not answered for %s", max(t.granted, t.Timeout)-margin)
 	case out.Killed && t.lost:
 		return "the machine has lost the directory"
 	case out.Killed && t.granted > t.Timeout:

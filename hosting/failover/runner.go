@@ -84,6 +84,8 @@ type Runner struct {
 	Replaced func() bool
 	// Depart sends the last report, for which a pause waits. It may be nil.
 	Depart func(context.Context)
+	// IsCopy says that its Colony gives it no directory, so its messages name none.
+	IsCopy bool
 
 	said   string
 	claims bool   // the machine may own the directory through this runner
@@ -303,7 +305,9 @@ type tenure struct {
 
 // serve runs the command, and releases the directory unless it had to kill it, or restarts it.
 func (t *tenure) serve(ctx context.Context) (out Outcome, err error) {
-	t.say("starting the command, epoch %d", t.epoch)
+	if !t.IsCopy {
+		t.say("starting the command, epoch %d", t.epoch)
+	}
 	p, err := t.Start(t.epoch, t.until)
 	began := time.Now()
 	if err == nil {
@@ -407,11 +411,19 @@ func (t *tenure) follow(ctx context.Context, p Process) Outcome {
 				t.granted = a.Timeout
 				p.Extend(a.until)
 				if a.Verb == Leave && !t.leaving {
-					t.say("stopping the command for a hand-over")
+					t.sayLeaving()
 					t.leaving = true
 					p.Stop()
 				}
 			}
 		}
 	}
+}
+
+func (t *tenure) sayLeaving() {
+	if t.IsCopy {
+		t.say("stopping the command, once it has finished its connections")
+		return
+	}
+	t.say("stopping the command for a hand-over")
 }

@@ -107,7 +107,7 @@ func (l *listener) listTargets(ctx context.Context) ([]Target, error) {
 		ctx, cancel := context.WithTimeout(ctx, askDeadline)
 		defer cancel()
 		found, err := l.f.o.Copies(ctx, l.Path)
-		return found.Live, err
+		return slices.Clone(found.Live), err
 	}
 	b := &l.balancer
 	b.mu.Lock()

@@ -40,6 +40,7 @@ type colony struct {
 	world    *memnet.World
 	machines [4]*machine // by ID
 	owner    atomic.Uint32
+	targets  atomic.Pointer[forward.Targets] // nil: the leader does not answer
 	routes   atomic.Pointer[[]forward.Listing]
 	asked    atomic.Int32 // questions to the leader
 	frames   atomic.Int32 // writes on the network
@@ -83,6 +84,13 @@ func withColonyOf(t *testing.T, places int, test func(c *colony)) {
 					return map[uint32]string{70003: "the application blog"}, nil
 				},
 				Routes: func(context.Context) ([]forward.Listing, error) { c.asked.Add(1); return *c.routes.Load(), nil },
+				Copies: func(ctx context.Context, _ string) (forward.Targets, error) {
+					if found := c.targets.Load(); found != nil {
+						return *found, nil
+					}
+					<-ctx.Done()
+					return forward.Targets{}, ctx.Err()
+				},
 				Owner: func(context.Context, string) (honeyant.NodeID, error) {
 					c.asked.Add(1)
 					return honeyant.NodeID(c.owner.Load()), nil

@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -52,7 +51,7 @@ func (k *Copies) begin(ctx context.Context, release spec.Release) *appCopy {
 	c := &appCopy{Service: k.Service, keeper: k, ended: make(chan struct{})}
 	c.Release = release
 	c.Say = func(text string) { k.Say(fmt.Sprintf("release %d: %s", release.Number, text)) }
-	c.client = &copies.Client{Call: k.Call, Release: release, Heard: k.hear, Memory: c.memory}
+	c.client = &copies.Client{Call: k.Call, Named: release, Heard: k.hear, Memory: c.memory}
 	c.wall = PortWall{Colony: registry.Client{Call: k.Call}, Dir: k.Dir, NodeDir: k.NodeDir, Runs: c.client.Runs, Say: c.Say}
 	c.lack()
 	ctx, c.stop = context.WithCancel(ctx)
@@ -181,9 +180,8 @@ func (c *appCopy) serve(ctx context.Context, def *spec.Service, lock *failover.L
 	defer endWatch()
 	c.free.Store(freeMemory())
 	go c.watch(watching)
-	r := failover.Runner{Colony: c.client.Colony(), Timeout: def.Timeout, StopSignal: command.StopSignal, StopTimeout: command.StopTimeout,
-		Signals: signals, Health: c.client.Health, Processes: c.processes,
-		Say: func(text string) { c.Say(strings.TrimSuffix(text, ", epoch 1")) },
+	r := failover.Runner{Colony: c.client, Timeout: def.Timeout, StopSignal: command.StopSignal, StopTimeout: command.StopTimeout,
+		Signals: signals, Health: c.client.Health, Processes: c.processes, Say: c.Say, IsCopy: true,
 		Start: func(_ uint64, until time.Time) (failover.Process, error) {
 			return c.start(ctx, command, lock, until)
 		}}

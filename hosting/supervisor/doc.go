@@ -3,6 +3,7 @@
 //
 //	standby*    checks that the machine lacks nothing
 //	candidate*  tells the board how fit the machine is
+//	copies*     runs an application in copies, across its definitions
 //	data*       leads the service to its data and images, and notices its writes to the local disk
 //
 // The process runs only while its definition and the machine's permission stay the same. It then
