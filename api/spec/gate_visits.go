@@ -7,7 +7,6 @@ package spec
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
@@ -31,19 +30,22 @@ type GateNote struct {
 	Fronts []string `json:"fronts,omitempty"` // see ReleaseRecord
 	// Earlier is the sum of the files before, whose hashed assets are still served, or "".
 	Earlier string `json:"earlier,omitempty"`
-	// Sites is the SumOfSites of a release in copies.
-	Sites string `json:"sites,omitempty"`
+	// Guards is Site.SumOfGuards of a release in copies.
+	Guards string `json:"guards,omitempty"`
 }
 
-// SumOfSites changes with all that sites say, except for their release.
-func SumOfSites(sites ...Site) string {
-	sum := sha256.New()
-	for _, s := range sites {
-		s.Release = Release{}
-		_ = json.NewEncoder(sum).Encode(s) // it has only plain values
+// SumOfGuards changes with the port of a site in copies, and with all that may keep visitors out.
+// It is "" for any other site.
+func (s Site) SumOfGuards() string {
+	if !s.Release.InCopies() {
+		return ""
 	}
-	return fmt.Sprintf("%.16x", sum.Sum(nil))
+	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", s.Follow, s.Login, s.Headers, s.Caddy)))
 }
+
+// StaysOpen reports whether the gate need not close for a site's next release. With other guards it
+// must, since the old release would be served without its login.
+func (n *GateNote) StaysOpen(guards string) bool { return guards != "" && n.Guards == guards }
 
 // KeepsOut reports whether this change keeps visitors from a release.
 func (c *Change) KeepsOut(r Release) bool {

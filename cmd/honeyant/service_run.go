@@ -72,7 +72,7 @@ func (o *options) standBy(ctx context.Context, typed string) error {
 		return err
 	}
 	service := supervisor.Service{Call: daemon.Call, Say: say, Path: at.path, Dir: at.local(), NodeDir: nodeDir}
-	if ran, err := o.runCopies(ctx, service); ran || err != nil {
+	if ran, err := runCopies(ctx, o, service); ran || err != nil {
 		return err
 	}
 	standing, restart := context.WithCancel(ctx)

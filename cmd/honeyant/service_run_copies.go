@@ -21,7 +21,7 @@ import (
 )
 
 // runCopies does nothing unless the service is such an application.
-func (o *options) runCopies(ctx context.Context, s supervisor.Service) (ran bool, _ error) {
+func runCopies(ctx context.Context, o *options, s supervisor.Service) (ran bool, _ error) {
 	keeper := &supervisor.Copies{Service: s,
 		Host: func() *supervisor.Host {
 			return &supervisor.Host{NodeDir: o.dir, CheckSource: forward.CheckSource, Dir: s.Dir,

@@ -17,7 +17,7 @@ import (
 // gateLag is how long the gateway waits for its daemon to close a gate.
 const gateLag = 5 * time.Second
 
-// awaitClosing returns when no changed site leads to a gate that is open on another release.
+// awaitClosing returns when no changed site leads to a gate that has yet to close.
 func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.Entry) {
 	ctx, cancel := context.WithTimeout(ctx, gateLag)
 	defer cancel()
@@ -27,24 +27,18 @@ func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.En
 	}
 	for _, e := range now {
 		var s spec.Site
-		if bytes.Equal(known[e.Key], e.Value) || json.Unmarshal(e.Value, &s) != nil || s.Release.App == "" || staysOpen(known[e.Key], s) {
+		if bytes.Equal(known[e.Key], e.Value) || json.Unmarshal(e.Value, &s) != nil || s.Release.App == "" {
 			continue
 		}
 		gate := spec.GateOf(nodeDir, s.Release.App)
-		for ctx.Err() == nil && opensOnAnother(gate, s.Release) {
+		for ctx.Err() == nil && hasYetToClose(gate, s) {
 			_ = wait.For(ctx, closedPace) // the loop sees the end
 		}
 	}
 }
 
-// staysOpen reports whether only the release of a site in copies changes. Its gate need not close.
-func staysOpen(before []byte, now spec.Site) bool {
-	var s spec.Site
-	return json.Unmarshal(before, &s) == nil && s.Release.InCopies() && now.Release.InCopies() && spec.SumOfSites(s) == spec.SumOfSites(now)
-}
-
-func opensOnAnother(gate spec.Gate, r spec.Release) bool {
-	var open spec.Release
+func hasYetToClose(gate spec.Gate, s spec.Site) bool {
+	var open spec.GateNote
 	since := gate.Opened(&open)
-	return !since.IsZero() && open != r
+	return !since.IsZero() && open.Release != s.Release && !open.StaysOpen(s.SumOfGuards())
 }

@@ -41,7 +41,11 @@ func TestTheSitesOfAReleaseWaitForTheGateToClose(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
 				gate := spec.GateOf(dir, "shop")
-				if err := gate.Open(spec.GateNote{Release: release(1)}); err != nil {
+				note := spec.GateNote{Release: release(1)}
+				if name == "the next one in copies" {
+					note = spec.GateNote{Release: copies(1), Guards: spec.Site{Release: copies(1)}.SumOfGuards()}
+				}
+				if err := gate.Open(note); err != nil {
 					t.Fatal(err)
 				}
 				closing := time.AfterFunc(test.closes, func() { _ = gate.Close(context.Background()) }) // the time shows a failure

@@ -1,5 +1,5 @@
-// This file keeps the releases from which copies run on the machine's own disk. They are not synced,
-// so each counts only until the next boot.
+// This file keeps the releases from which copies run on the machine's own disk. They are not
+// synced, so each counts only until the next boot.
 
 package agent
 
@@ -25,8 +25,8 @@ func LocalRelease(nodeDir string, r spec.Release) release.Unpacked {
 	return release.Unpacked{Dir: filepath.Join(spec.CopiesDir(nodeDir), r.App, name), Files: r.Files}
 }
 
-// InstallCopy unpacks a release on this machine. If that is the live one, it also installs it in the
-// colony, and returns what Install would log.
+// InstallCopy unpacks a release on this machine. If that is the live one, it also installs it in
+// the colony, and returns what Install would log.
 func (in Children) InstallCopy(ctx context.Context, r spec.Release, uid uint32) (kept string, _ error) {
 	return in.Run(ctx, InstallArgument, "installs a release of "+r.App, order{Release: r, UID: uid, NodeDir: in.NodeDir})
 }

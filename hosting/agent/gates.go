@@ -58,7 +58,7 @@ type wanted struct {
 	release spec.Release
 	uid     uint32 // of its FPM
 	service bool
-	sites   string // spec.SumOfSites, for a release in copies
+	guards  string // spec.Site.SumOfGuards
 }
 
 // Run returns when ctx ends, and leaves the gates as they are.
@@ -111,24 +111,14 @@ func (k *Gates) follow(whole, period context.Context) {
 func listWanted(ctx context.Context, colony registry.Client) (map[string]wanted, error) {
 	entries, err := colony.List(ctx, registry.Sites)
 	all, stored := map[string]wanted{}, map[string]time.Time{}
-	sites := map[string][]spec.Site{}
 	for _, e := range entries {
 		var s spec.Site
 		unread := json.Unmarshal(e.Value, &s)
 		app := s.Release.App
-		if unread != nil || app == "" || s.Check() != nil {
+		if unread != nil || app == "" || s.Check() != nil || e.Modified.Before(stored[app]) {
 			continue
 		}
-		sites[app] = append(sites[app], s)
-		if !e.Modified.Before(stored[app]) {
-			all[app], stored[app] = wanted{release: s.Release, uid: s.UID, service: s.Follow != ""}, e.Modified
-		}
-	}
-	for app, w := range all {
-		if w.release.InCopies() {
-			w.sites = spec.SumOfSites(sites[app]...)
-			all[app] = w
-		}
+		all[app], stored[app] = wanted{s.Release, s.UID, s.Follow != "", s.SumOfGuards()}, e.Modified
 	}
 	return all, err
 }

@@ -12,12 +12,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/forward"
 )
 
-// staysOpen is false if the sites change too: the old release must not be served without its login.
-func (p *passage) staysOpen(open spec.GateNote) bool {
-	return open.InCopies() && p.release.InCopies() && open.Sites == p.sites
-}
-
-// replaceBeside follows staysOpen.
+// replaceBeside is for a gate that stays open.
 func (p *passage) replaceBeside(ctx context.Context) {
 	p.tell(spec.GateBeside)
 	p.insist(ctx, p.gate.CloseProbes)

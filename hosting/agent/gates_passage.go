@@ -70,12 +70,12 @@ func (p *passage) run(ctx context.Context) {
 	var open spec.GateNote
 	switch {
 	case p.gate.Opened(&open).IsZero():
-	case open.Release == p.release && open.Sites == p.sites:
+	case open.Release == p.release && open.Guards == p.guards:
 		p.tell(spec.GateOpen)
 		p.insist(ctx, p.gate.CloseProbes) // the release beside it may have been taken back
 		p.startPool(ctx)
 		return
-	case p.staysOpen(open):
+	case open.StaysOpen(p.guards):
 		p.replaceBeside(ctx)
 		return
 	}

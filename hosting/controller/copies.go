@@ -1,5 +1,6 @@
-// This file judges a release that runs in copies. It works once a copy serves, and fails if all that
-// have tried keep exiting. A machine that cannot run it shows in status, and takes nothing back.
+// This file judges a release that runs in copies. It works once a copy serves, and fails if all
+// that have tried keep exiting. A machine that cannot run it shows in status, and takes nothing
+// back.
 
 package controller
 

@@ -128,7 +128,8 @@ func (h *evaluation) service(s step) checkResult {
 	return h.unable(&c, seen, lacking)
 }
 
-// unable judges a definition that no machine runs, after they have all lacked something for so long.
+// unable judges a definition that no machine runs, after they have all lacked something for so
+// long.
 func (h *evaluation) unable(c *crew, seen *serviceClocks, lacking time.Duration) (v checkResult) {
 	if h.trial.Worked || len(c.lacks) == 0 || c.able > 0 { // the machines have changed, not the definition
 		return checkResult{health: unknown}

@@ -205,7 +205,7 @@ func TestMachinesWithoutMemoryForTwoTakeTurns(t *testing.T) {
 		c.after(5*time.Second, "n1:1 serving, n2:1 serving, n3:1 serving")
 		c.serves(2, func() {
 			c.try(release(2, 3))
-			c.after(time.Minute, "n1:2 ready, n2:1 serving, n2:2 cramped, n3:1 serving, n3:2 cramped")
+			c.after(time.Minute, "n1:1 cramped, n1:2 ready, n2:1 serving, n2:2 cramped, n3:1 serving, n3:2 cramped")
 			c.deploy(release(1, 3))
 			c.after(time.Minute, "n1:1 serving, n2:1 serving, n3:1 serving")
 		})

@@ -1,5 +1,5 @@
-// This file decides which machines run a release. A copy that runs is never moved, and a new release
-// prefers the machines of the served one.
+// This file decides which machines run a release. A copy that runs is never moved, and a new
+// release prefers the machines of the served one.
 
 package copies
 

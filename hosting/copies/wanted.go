@@ -25,8 +25,8 @@ type definition struct {
 	release spec.Release
 }
 
-// Wanted reads the changes only while a release is on trial. A mark is stored before its definition,
-// and stays when that is taken back, so the definition is read first.
+// Wanted reads the changes only while a release is on trial. A mark is stored before its
+// definition, and stays when that is taken back, so the definition is read first.
 func (r *Registry) Wanted(ctx context.Context, app string) (Wanted, error) {
 	key := spec.ServiceKey(spec.AppDir(app))
 	version, err := r.Version(ctx, key)

@@ -1,5 +1,5 @@
-// This file spreads the connections to an application over its copies. A connection goes to the next
-// copy only while none has accepted it, so no byte is sent twice.
+// This file spreads the connections to an application over its copies. A connection goes to the
+// next copy only while none has accepted it, so no byte is sent twice.
 
 package forward
 

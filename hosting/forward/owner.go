@@ -51,7 +51,8 @@ func (f *Forwarder) Offer(r Route, d time.Duration) {
 	}
 }
 
-// Drain refuses new connections to a route's port until its offer ends. It returns how many are left.
+// Drain refuses new connections to a route's port until its offer ends. It returns how many are
+// left.
 func (f *Forwarder) Drain(_ context.Context, r Route) (open int, _ error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

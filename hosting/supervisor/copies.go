@@ -1,5 +1,5 @@
-// This file is the runner of an application in copies. Unlike that of another service, it outlasts a
-// definition: the old release serves on while the new one starts. See package copies.
+// This file is the runner of an application in copies. Unlike that of another service, it outlasts
+// a definition: the old release serves on while the new one starts. See package copies.
 
 package supervisor
 
