@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,4 +48,24 @@ func TestAFileOfZerosIsUploaded(t *testing.T) {
 	s.want(`"done":false`, "POST", url+"0", half)
 	s.want(`"done":true`, "POST", fmt.Sprint(url, len(half)), half)
 	s.holds("a", half+half)
+}
+
+func TestASmallFileThatBreaksOffLeavesNothing(t *testing.T) {
+	s := newSite(t)
+	r := httptest.NewRequest("POST", "/a?drive=upload&size=6&time=0&offset=0", strings.NewReader("abc"))
+	r.ContentLength = 6
+	r.Header.Set("X-Drive", "1")
+	err := Serve(httptest.NewRecorder(), r, s.dir, Visit{Writable: true})
+	if left := must(os.ReadDir(s.path)); err == nil || len(left) > 0 {
+		t.Errorf("%v; the folder has %v", err, left)
+	}
+}
+
+func TestASmallFileFinishesItsEarlierTry(t *testing.T) {
+	s := newSite(t)
+	url := s.crashUpload(3, func(string) error { return nil })
+	s.want(`"done":true`, "POST", url+"0", "abc")
+	if left := must(os.ReadDir(s.path)); len(left) != 1 {
+		t.Errorf("the folder has %v", left)
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -167,14 +168,14 @@ func TestRequestsOfTheDoors(t *testing.T) {
 		requests, syncs int
 		atLeader        int
 	}{
-		{"WebDAV upload", "dav", by(c.webDAV, "PUT"), 18, 1, 1},
-		{"WebDAV download", "dav", by(c.webDAV, "GET"), 10, 0, 0},
-		{"S3 upload", "pot/keys", by(c.s3, "PUT"), 22, 1, 1},
-		{"S3 download", "pot/keys", by(c.s3, "GET"), 13, 0, 0},
-		{"S3 delete", "pot/keys", by(c.s3, "DELETE"), 16, 1, 1},
-		{"SFTP upload", "sftp", c.putBySFTP, 12, 1, 1},
-		{"SFTP download", "sftp", c.getBySFTP, 11, 0, 0},
-		{"the page's upload", "page", byPage, 22, 1, 1},
+		{"WebDAV upload", "dav", by(c.webDAV, "PUT"), 16, 1, 1},
+		{"WebDAV download", "dav", by(c.webDAV, "GET"), 9, 0, 0},
+		{"S3 upload", "pot/keys", by(c.s3, "PUT"), 20, 1, 1},
+		{"S3 download", "pot/keys", by(c.s3, "GET"), 12, 0, 0},
+		{"S3 delete", "pot/keys", by(c.s3, "DELETE"), 14, 1, 1},
+		{"SFTP upload", "sftp", c.putBySFTP, 11, 1, 1},
+		{"SFTP download", "sftp", c.getBySFTP, 10, 0, 0},
+		{"the page's upload", "page", byPage, 18, 1, 1},
 		{"a static page", "page", by(c.static, "GET"), 8, 0, 0},
 	} {
 		top, _, _ := strings.Cut(row.dir, "/") // S3 makes the rest
@@ -198,6 +199,28 @@ func TestRequestsOfTheDoors(t *testing.T) {
 		if atLeader/files > row.atLeader || row.syncs > 0 && atLeader < files {
 			t.Errorf("%s: want %d at the leader a file", row.name, row.atLeader)
 		}
+	}
+}
+
+// Requests that share commits also prune each other's directories.
+func TestParallelPutsAndDeletionsLeaveNothing(t *testing.T) {
+	d := serve(t, 2)
+	c := openDoors(t, d.paths[0]+"/files")
+	succeed(t, os.Mkdir(c.top+"/pot", 0o755))
+	var clients sync.WaitGroup
+	for client := range 4 {
+		clients.Go(func() {
+			key := fmt.Sprint("pot/a/b/", client)
+			for range 5 {
+				for _, method := range []string{"PUT", "GET", "DELETE", "DELETE"} {
+					c.send(c.s3, method, key)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	if left, err := os.ReadDir(d.paths[1] + "/files/pot"); err != nil || len(left) > 0 {
+		t.Errorf("the bucket has %v: %v", left, err)
 	}
 }
 
