@@ -28,24 +28,24 @@ func (c *call) deleteObject() error {
 	if err != nil {
 		return err
 	}
-	if err := c.removeAndSync(id); err != nil {
+	if err := c.removeAndSync(id, c.dir.OnColony()); err != nil {
 		return err
 	}
 	return c.done(http.StatusNoContent)
 }
 
-func (c *call) removeAndSync(id gofakes3.ObjectID) error {
+func (b bucketDir) removeAndSync(id gofakes3.ObjectID, onColony bool) error {
 	// A condition must hold until the removal is durable, so such a removal has to wait.
-	if id == (gofakes3.ObjectID{Key: c.key}) && !strings.HasSuffix(c.key, "/") && c.dir.OnColony() {
-		if folder, err := c.root.Sub(path.Dir(c.key)); err == nil { // otherwise remove says why
+	if id == (gofakes3.ObjectID{Key: id.Key}) && !strings.HasSuffix(id.Key, "/") && onColony {
+		if folder, err := b.root.Sub(path.Dir(id.Key)); err == nil { // otherwise remove says why
 			defer folder.Close()
-			return c.removePlain(folder, c.key)
+			return b.removePlain(folder, id.Key)
 		}
 	}
-	if err := c.remove(id); err != nil {
+	if err := b.remove(id); err != nil {
 		return err
 	}
-	return c.tidy(path.Dir(c.key))
+	return b.tidy(path.Dir(id.Key))
 }
 
 // removePlain deletes a key from its folder on a colony, in one commit with other requests. A
