@@ -3,11 +3,16 @@
 package main
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 )
 
 func TestADirectoryTellsItsApplications(t *testing.T) {
@@ -23,6 +28,30 @@ func TestADirectoryTellsItsApplications(t *testing.T) {
 	} {
 		if got := fmt.Sprint(appsTouchedBy(all, path)); got != want {
 			t.Errorf("%s: %s, want %s", path, got, want)
+		}
+	}
+}
+
+func TestARestoreStopsCopiesOnlyForTheDirectoriesThatTheyHaveMounted(t *testing.T) {
+	r := newServiceRig(t)
+	def, _ := json.Marshal(spec.Service{Path: "/apps/shop", Release: spec.Release{App: "shop", Number: 1, Copies: 2}})
+	_, err := spec.UpdateApp(t.Context(), r.colony, "shop", func(a *spec.App) { a.Roles.Data = []string{"public/media"} })
+	err = errors.Join(err, r.colony.Put(t.Context(), spec.ServiceKey("/apps/shop"), def))
+	for _, top := range []string{r.mount, r.mount + "/.snapshots/monday"} {
+		err = errors.Join(err, os.MkdirAll(top+"/apps/shop/public/media/2027", 0o700), os.MkdirAll(top+"/apps/blog", 0o700))
+	}
+	dir, unknown := newRoot().PersistentFlags().GetString("dir")
+	if err := errors.Join(err, unknown); err != nil {
+		t.Fatal(err)
+	}
+	for typed, want := range map[string]bool{
+		"/apps@monday": true, "/apps/shop@monday": true, "/apps/shop/public@monday": true, "/apps/shop/public/media@monday": true,
+		"/apps/shop/public/media/2027@monday": false, "/apps/blog@monday": false, "/apps/shop@mistyped": false,
+	} {
+		path, name, _ := strings.Cut(typed, "@")
+		inUse := checkUnusedByCopies(t.Context(), api.NewClient(dir).Call, snapshot.Wanted{Path: r.mount + path, Name: name, Replace: true})
+		if want != (inUse != nil) {
+			t.Errorf("%s: %v", typed, inUse)
 		}
 	}
 }

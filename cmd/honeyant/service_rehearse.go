@@ -39,7 +39,7 @@ func serviceRehearse(o *options) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return o.showServices(all, "No service runs.")
+			return o.showServices(all, "No service runs that could move.")
 		},
 	}
 }
