@@ -85,8 +85,8 @@ func (k *Copies) Run(ctx context.Context) (next *spec.Service) {
 	why := context.Cause(ctx)
 	if !errors.Is(why, context.Canceled) {
 		k.Say("stopped: " + why.Error())
-		k.dropFiles(context.WithoutCancel(ctx))
 	}
+	k.dropFiles(context.WithoutCancel(ctx), errors.Is(why, context.Canceled))
 	return standby.Next()
 }
 
@@ -154,13 +154,19 @@ func (k *Copies) pruneFiles() {
 	}
 }
 
-// dropFiles keeps the files through a migration, after which most are needed again.
-func (k *Copies) dropFiles(ctx context.Context) {
+// dropFiles keeps the files through a migration, after which most are needed again. A signal
+// may come before the news of a removal, so the definition decides then.
+func (k *Copies) dropFiles(ctx context.Context, signalled bool) {
 	const deadline = 2 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
-	live := k.live.Load().Release
-	if migrates, err := spec.IsMigrating(ctx, registry.Client{Call: k.Call}, live.App); err == nil && !migrates {
+	live, colony := k.live.Load().Release, registry.Client{Call: k.Call}
+	if signalled {
+		if all, err := spec.ListLiveApps(ctx, colony); err != nil || all[live.App].Release.InCopies() {
+			return
+		}
+	}
+	if migrates, err := spec.IsMigrating(ctx, colony, live.App); err == nil && !migrates {
 		_ = os.RemoveAll(filepath.Dir(agent.LocalRelease(k.NodeDir, live).Dir)) // else the next daemon does
 	}
 }
