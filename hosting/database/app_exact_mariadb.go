@@ -61,8 +61,8 @@ func (s mariaDBServer) memoryTables(ctx context.Context, leastRows int) ([]strin
 	return lines(names), err
 }
 
-// hasVolatile first flushes the log, which a change of a sequence does not wait for. Without that, a
-// sequence of the last second is unreadable in the snapshot.
+// hasVolatile first flushes the log, which a change of a sequence does not wait for. Without that,
+// a sequence of the last second is unreadable in the snapshot.
 func (m mariaDBApp) hasVolatile(ctx context.Context) (bool, error) {
 	if err := m.live().admin().tell(ctx, "flush local engine logs;"); err != nil {
 		return false, err
