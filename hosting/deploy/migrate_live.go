@@ -83,7 +83,7 @@ func checkDataInstalled(a *Application, next *spec.ReleaseRecord) error {
 	for _, e := range a.entriesOf(next).Entries {
 		if dir := data.Above(e.Path); dir != "" && !e.IsDir() {
 			return refusal("a live migration would run before the release has brought its new data directory %s. "+
-				"Nothing was changed. Deploy once with --migrate-live=false", printable([]string{dir})[0])
+				"Nothing was changed. For this deploy, add --migrate-live=false", printable([]string{dir})[0])
 		}
 	}
 	return nil
