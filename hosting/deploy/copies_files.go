@@ -34,7 +34,7 @@ const (
 // homeCaches are what tools leave in $HOME, which is the application's directory.
 var homeCaches = []string{".cache", ".npm", ".gunicorn"}
 
-// checkPlannedCopies comes before the data paths are remembered, which running copies would use too.
+// checkPlannedCopies comes before the data paths are remembered, since running copies use those.
 // tree is nil for an application that has none yet.
 func checkPlannedCopies(a *Application, tree *release.Tree, next *spec.ReleaseRecord, m *manifest.Manifest, replaced []string) error {
 	if !isCommandInCopies(&next.Spec) {

@@ -77,7 +77,7 @@ func hasFixedPort(s *spec.AppSpec) bool {
 	return s.Port != 0 && port.MatchString(line) && !strings.Contains(line, "$PORT") && !strings.Contains(line, "${PORT")
 }
 
-// checkNoLocalData finds what the program has written outside its directory. A copy sees none of it.
+// checkNoLocalData finds what the program has written outside its directory, which no copy sees.
 func checkNoLocalData(ctx context.Context, a *Application) error {
 	r, err := spec.LoadData(ctx, a.registry(), spec.AppDir(a.App.Name))
 	const move = "Move those files into a --data directory, and let the program use them there"
