@@ -56,6 +56,9 @@ type AppSpec struct {
 	// Copies lets several machines run it at once, from a read-only release. It needs level 9.
 	Copies CopyCount `json:"copies,omitempty" flag:"copies"`
 
+	// CopiesOff keeps a lone Dockerfile from its default copy.
+	CopiesOff bool `json:"copies_off,omitempty"`
+
 	// Checks are the paths that must work on each of its sites.
 	Checks []string `json:"checks,omitempty"`
 	// Workers has their command lines, by name.
@@ -88,6 +91,9 @@ type ReleaseRecord struct {
 	// Restored says that it came with earlier data. The snapshots from before it never expire.
 	Restored bool `json:"restored,omitempty"`
 
+	// DefaultCopy says that it runs in one copy, for which nobody has asked. It needs level 9.
+	DefaultCopy bool `json:"default_copy,omitempty"`
+
 	// Commit is the hash of the commit that `deploy --commit` has taken its files from.
 	Commit string `json:"commit,omitempty"`
 
@@ -112,7 +118,11 @@ func ReleaseKey(app string, number int) string {
 
 // Named returns how definitions name the release.
 func (r *ReleaseRecord) Named() Release {
-	return Release{App: r.App, Number: r.Number, Files: r.Files, Copies: r.Spec.Copies}
+	named := Release{App: r.App, Number: r.Number, Files: r.Files, Copies: r.Spec.Copies}
+	if r.DefaultCopy {
+		named.Copies = 1
+	}
+	return named
 }
 
 // LoadRelease returns a release. Errors: NotExist.

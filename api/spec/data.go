@@ -73,6 +73,8 @@ type PinnedImage struct {
 	Tagged  string    `json:"tagged,omitempty"`  // the Sum of what the name meant on DataRecord.Last
 	Wanted  bool      `json:"wanted,omitempty"`  // a machine could not pull it
 	Archive string    `json:"archive,omitempty"` // the SHA-256 of the file that the owner has saved then
+	// Stateless says that it declares no volume. A pin from before level 9 may lack that.
+	Stateless bool `json:"stateless,omitempty"`
 }
 
 // DataRecord outlasts the definition, as the data do.

@@ -31,6 +31,7 @@ type Preparation struct {
 	Release Release `json:"release"`
 	Files   bool    `json:"files,omitempty"`
 	Began   bool    `json:"began,omitempty"`
+	By      string  `json:"by,omitempty"` // the ID of the machine that has begun
 	Failure string  `json:"failure,omitempty"`
 }
 
@@ -50,6 +51,16 @@ func (r *DataRecord) UseOf(release Release) (images map[string]string) {
 		}
 	}
 	return images
+}
+
+// PinsOf returns the images that were prepared for a release, or with which it has started.
+func (r *DataRecord) PinsOf(number int) (pins []PinnedImage) {
+	if at := slices.IndexFunc(r.Uses, func(u ImageUse) bool { return u.Number == number }); at >= 0 {
+		for _, key := range r.Uses[at].Images {
+			pins = append(pins, r.Images[key])
+		}
+	}
+	return pins
 }
 
 // BuiltFor is UseOf for a release that may need other build arguments than one with its files.

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/cmd/internal/command"
+	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
@@ -50,7 +51,7 @@ func serviceData(o *options) *cobra.Command {
 			switch {
 			case err != nil:
 			case moveIn:
-				err = s.MoveIn(ctx, paths)
+				err = s.MoveIn(ctx, paths, func() error { return o.leaveCopies(ctx, s.Release.App) })
 			case confirm:
 				err = s.Confirm(ctx)
 			case given("disposable"):
@@ -97,8 +98,15 @@ func (o *options) serviceWithData(ctx context.Context, typed string) (*superviso
 		return nil, err
 	}
 	nodeDir, err := filepath.Abs(o.dir)
-	return &supervisor.Service{Call: call, Path: at.path, Dir: at.local(), NodeDir: nodeDir, Command: def.Command,
+	return &supervisor.Service{Call: call, Path: at.path, Dir: at.local(), NodeDir: nodeDir, Command: def.Command, Release: def.Release,
 		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}, err
+}
+
+func (o *options) leaveCopies(ctx context.Context, app string) error {
+	return withApp(ctx, o, app, func(a *deploy.Application) error {
+		out, err := a.LeaveCopies(ctx)
+		return checkRuns(out.Change, err)
+	})
 }
 
 // needLocalData lets a person decide about the data that a removed service has left on a machine.

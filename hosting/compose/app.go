@@ -47,6 +47,10 @@ type App struct {
 
 	// Logs is nil unless the containers are about to start.
 	Logs *Logs
+	// Copy is the release, if that is about to start in copies. CopyPort then stands for Port on
+	// the machine.
+	Copy     spec.Release
+	CopyPort int
 }
 
 // AppLine is `docker compose up` for the files of an App.
@@ -182,7 +186,11 @@ func (l *AppLine) From(dir, stem string, text []byte) (*Line, error) {
 	file, envFile := stem+".yaml", stem+".env"
 	whole := l.Line
 	whole.Dir, whole.input = dir, ""
-	whole.flags = []string{"-p", source.ComposeName(l.app.Name), "--project-directory", filepath.Clean(dir), "-f", file}
+	name := source.ComposeName(l.app.Name)
+	if l.app.Copy.InCopies() {
+		name = NameOf(l.app.Copy)
+	}
+	whole.flags = []string{"-p", name, "--project-directory", filepath.Clean(dir), "-f", file}
 	whole.up = []string{"--remove-orphans"} // a release may have dropped a service
 	if l.app.InPlace {
 		return &whole, writeSecret(file, text)

@@ -42,6 +42,9 @@ func (l *AppLine) argumentSum() string {
 	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q %q", l.app.Name, l.plan.Arguments)))
 }
 
+// BaseImage returns the name of the one on which the Dockerfile's last stage is built.
+func (l *AppLine) BaseImage() string { return l.plan.Base() }
+
 // ForImage returns the file of Read again, now that the ports of the built image are known. It is
 // only for an App with a Dockerfile.
 func (l *AppLine) ForImage(image *Image) ([]byte, error) {
@@ -69,12 +72,17 @@ func (l *AppLine) completeLone(ofImage []string) ([]byte, error) {
 			return nil, err
 		}
 		env["PORT"] = fmt.Sprint(inside)
-		entry := fmt.Sprintf("%s:%d:%d", source.Loopback, l.app.Port, inside)
+		entry := fmt.Sprintf("%s:%d:%d", source.Loopback, cmp.Or(l.app.CopyPort, l.app.Port), inside)
 		set(service, "ports", &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{quoted(entry)}})
 	}
 	set(service, "environment", literalValues(env))
 	set(field(service, "build"), "args", literalValues(l.plan.Arguments))
 	l.app.Logs.limit(LoneService, service)
+	if l.app.Copy.InCopies() {
+		if err := joinNetwork(file.Content[0], l.app.Name); err != nil {
+			return nil, err
+		}
+	}
 	return yaml.Marshal(&file)
 }
 

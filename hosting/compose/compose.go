@@ -46,6 +46,7 @@ type Project struct {
 	Name   string // of --project-name
 	File   string // the first --file, if there is no Name
 	Docker bool   // the command is Docker's
+	Only   string // if set, the name of the one project that counts
 
 	Keeps   bool     // Halt and Sweep spare containers with data
 	Ignored []string // paths in them that have none, perhaps after a service's name and a colon
@@ -86,6 +87,9 @@ func flagValue(args []string, short, long string) string {
 }
 
 func (p Project) has(labels map[string]string) bool {
+	if p.Only != "" {
+		return labels[nameLabel] == p.Only
+	}
 	firstFile, _, _ := strings.Cut(labels[filesLabel], ",")
 	return strings.HasPrefix(labels[dirLabel]+"/", p.Dir+"/") ||
 		p.Name != "" && labels[nameLabel] == p.Name ||

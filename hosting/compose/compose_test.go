@@ -13,8 +13,7 @@ import (
 	"testing"
 )
 
-// engine starts a mock with some containers, and returns a function that lists those that are left.
-func engine(t *testing.T) (left func() string) {
+func serveEngine(t *testing.T, answer http.HandlerFunc) {
 	dir, err := os.MkdirTemp("", "engine") // a socket's path must be short
 	if err != nil {
 		t.Fatal(err)
@@ -25,6 +24,11 @@ func engine(t *testing.T) (left func() string) {
 	}
 	t.Cleanup(func() { l.Close(); os.RemoveAll(dir) })
 	t.Setenv("DOCKER_HOST", "unix://"+dir+"/s")
+	go http.Serve(l, answer)
+}
+
+// engine starts a mock with some containers, and returns a function that lists those that are left.
+func engine(t *testing.T) (left func() string) {
 	var mu sync.Mutex
 	containers := map[string]map[string]string{
 		"a": {nameLabel: "app", dirLabel: "/srv/app", filesLabel: "/srv/app/compose.yaml"},
@@ -34,7 +38,7 @@ func engine(t *testing.T) (left func() string) {
 		"e": {nameLabel: "two", dirLabel: "/opt", filesLabel: "/opt/two.yaml"},
 		"f": {nameLabel: "old"},
 	}
-	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	serveEngine(t, func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
 		if r.Method == http.MethodDelete && r.URL.RawQuery == "force=1" { // and no volume
@@ -47,7 +51,7 @@ func engine(t *testing.T) (left func() string) {
 			all = append(all, map[string]any{"Id": id, "Labels": labels})
 		}
 		json.NewEncoder(w).Encode(all)
-	}))
+	})
 	return func() string {
 		mu.Lock()
 		defer mu.Unlock()

@@ -13,8 +13,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"path"
 	"strconv"
 	"strings"
+
+	"github.com/honeyant/honeyant/api/spec"
 )
 
 // longestPasswd bounds what is read of an image's /etc/passwd.
@@ -48,6 +51,31 @@ func (s *Service) UID(ctx context.Context) (int, error) {
 // SumOf names the contents of its files in a directory, which it need not have.
 func (i *Image) SumOf(ctx context.Context, dir string) (string, error) {
 	hash := sha256.New()
+	err := i.eachFile(ctx, dir, func(h *tar.Header, content io.Reader) error {
+		fmt.Fprintln(hash, h.Name, h.Size)
+		_, err := io.Copy(hash, content)
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil)), nil
+}
+
+// DatabaseIn returns a file of one that it has in a directory, or "".
+func (i *Image) DatabaseIn(ctx context.Context, dir string) (file string, _ error) {
+	err := i.eachFile(ctx, dir, func(h *tar.Header, content io.Reader) error {
+		first, err := io.ReadAll(io.LimitReader(content, spec.SignatureBytes))
+		if spec.IsDatabaseMarker(path.Base(h.Name)) || spec.HasDatabaseSignature(first) {
+			file = path.Join(path.Dir(dir), h.Name)
+		}
+		return err
+	})
+	return file, err
+}
+
+// eachFile visits those in a directory that may have data.
+func (i *Image) eachFile(ctx context.Context, dir string, visit func(*tar.Header, io.Reader) error) error {
 	err := i.open(ctx, func(ctx context.Context, c *Container) error {
 		resp, err := request(ctx, http.MethodGet, c.target("archive?path="+url.QueryEscape(dir)), nil)
 		if err != nil {
@@ -57,18 +85,17 @@ func (i *Image) SumOf(ctx context.Context, dir string) (string, error) {
 		for files := tar.NewReader(resp.Body); ; {
 			h, err := files.Next()
 			if err == nil && !isPlaceholder(h.Name, h.FileInfo()) {
-				fmt.Fprintln(hash, h.Name, h.Size)
-				_, err = io.Copy(hash, files)
+				err = visit(h, files)
 			}
 			if err != nil {
 				return err
 			}
 		}
 	})
-	if err != io.EOF && err != errAbsent {
-		return "", err
+	if err == io.EOF || err == errAbsent {
+		return nil
 	}
-	return fmt.Sprintf("%x", hash.Sum(nil)), nil
+	return err
 }
 
 // SumOfNothing is the result of SumOf for a directory without such files.

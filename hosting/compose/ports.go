@@ -166,30 +166,42 @@ func (l *Line) from(file string, c *Config) *Line {
 // OuterPorts returns those that the project's containers publish to other machines, also the
 // stopped ones. They are named as in --open-port.
 func (p Project) OuterPorts(ctx context.Context) (spec.PortList, error) {
-	type details struct {
-		HostConfig struct {
-			PortBindings map[string][]struct{ HostIP, HostPort string }
+	bindings, err := p.bindings(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []spec.PortRange
+	for _, b := range bindings {
+		r, known := spec.ParsePortRange(cmp.Or(b.HostPort, b.target))
+		if known && !(source.ComposePort{Host: b.HostIP}).IsLocal() {
+			all = append(all, r)
 		}
+	}
+	return spec.JoinPorts(all), nil
+}
+
+// binding is a port that a container was made to publish.
+type binding struct{ HostIP, HostPort, target string }
+
+func (p Project) bindings(ctx context.Context) (all []binding, _ error) {
+	type details struct {
+		HostConfig struct{ PortBindings map[string][]binding }
 	}
 	containers, err := p.Containers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var all []spec.PortRange
 	for _, c := range containers {
 		found, err := inspect[details](ctx, c.target("json"))
 		if err != nil {
 			return nil, err
 		}
 		for inner, bindings := range cmp.Or(found, &details{}).HostConfig.PortBindings {
-			target, _, _ := strings.Cut(inner, "/")
 			for _, b := range bindings {
-				r, known := spec.ParsePortRange(cmp.Or(b.HostPort, target))
-				if known && !(source.ComposePort{Host: b.HostIP}).IsLocal() {
-					all = append(all, r)
-				}
+				b.target, _, _ = strings.Cut(inner, "/")
+				all = append(all, b)
 			}
 		}
 	}
-	return spec.JoinPorts(all), nil
+	return all, nil
 }

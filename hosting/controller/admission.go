@@ -89,16 +89,15 @@ func (h *evaluation) shown() showing {
 }
 
 func (h *evaluation) shownByService(s step) showing {
-	if s.inCopies() {
-		if slices.ContainsFunc(h.copiesOf(s), spec.Copy.Answers) {
-			return shownAll
-		}
-		return shownNothing
-	}
 	status := h.now.service(s.path())
 	c := h.now.crew(s.path(), h.state.entries[s.Key].Version, status.Node)
+	answers := c.answers && status.State == failover.Running
+	if s.inCopies() {
+		c = h.now.crew(s.path(), h.state.entries[s.Key].Version, "")
+		answers = slices.ContainsFunc(h.copiesOf(s), spec.Copy.Answers)
+	}
 	switch {
-	case !c.answers || status.State != failover.Running:
+	case !answers:
 		return shownNothing
 	case len(c.faults) > 0:
 		return shownFault

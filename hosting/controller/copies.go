@@ -50,7 +50,7 @@ func (h *evaluation) copies(s step, seen *serviceClocks) checkResult {
 	seen.lacking = 0
 	switch failed, starting := first(spec.CopyFailing), first(spec.CopyStarting); {
 	case slices.ContainsFunc(all, spec.Copy.Answers):
-		return checkResult{}
+		return h.parts(&c, h.trial.Worked && h.lostDatabase())
 	case h.trial.Worked && h.lostDatabase():
 		return because(slow, "It waits for its database.", log)
 	case failed >= 0:

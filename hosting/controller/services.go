@@ -46,7 +46,7 @@ type crew struct {
 	owner     *spec.Machine // nil unless it follows that version, and lacks nothing
 	answers   bool
 	idle      bool
-	faults    []spec.Problem // of the owner
+	faults    []spec.Problem // of the owner, or of the copies
 	warming   bool
 	able      int
 	pending   int // they have not reported on it
@@ -76,7 +76,9 @@ func (l *look) crew(path string, version uint64, owner string) (c crew) {
 		c.able++
 		if m.ID == owner {
 			c.owner, c.answers, c.idle = m, r.Answers, r.Idle
-			c.faults, c.warming = r.Faults, r.Warming
+		}
+		if m.ID == owner || owner == "" && r.Answers { // copies have no owner
+			c.faults, c.warming = append(c.faults, r.Faults...), c.warming || r.Warming
 		}
 	}
 	return c

@@ -91,7 +91,7 @@ func stage(ctx context.Context, a *Application, next *spec.ReleaseRecord, how co
 	if err := checkStoredProgram(a, next); err != nil {
 		return err
 	}
-	if err := cmp.Or(checkCopiesSpec(ctx, a, next), checkStoredDatabases(a, next)); err != nil {
+	if err := cmp.Or(checkCopiesSpec(ctx, a, next), checkStoredDatabases(a, next), checkVolumes(ctx, a, &next.Spec)); err != nil {
 		return err
 	}
 	if err := expectFronts(ctx, a, next, how); err != nil {
@@ -103,7 +103,7 @@ func stage(ctx context.Context, a *Application, next *spec.ReleaseRecord, how co
 	if err := a.prepareImages(ctx, next); err != nil {
 		return err
 	}
-	return checkContainersAgain(ctx, a)
+	return checkContainersAgain(ctx, a, next)
 }
 
 // Store gives a release its number and its record, and starts nothing.
@@ -120,8 +120,11 @@ func Store(ctx context.Context, a *Application, next *spec.ReleaseRecord) error 
 
 // prepareImages pulls and builds while the live release still serves.
 func (a *Application) prepareImages(ctx context.Context, next *spec.ReleaseRecord) error {
-	if next.Spec.Kind != spec.ComposeApp || a.Live.Service == nil {
+	switch {
+	case next.Spec.Kind != spec.ComposeApp:
 		return nil
+	case a.Live.Service == nil:
+		return buildFirstImage(ctx, a, next)
 	}
 	a.Say("Preparing its images...")
 	if err := supervisor.PrepareImages(ctx, a.Call, next.Named()); err != nil {
@@ -209,6 +212,13 @@ func (a *Application) conclude(ctx context.Context, r *spec.ReleaseRecord, gone 
 func (a *Application) Restart(ctx context.Context) (Outcome, error) {
 	if err := a.needLive(); err != nil {
 		return Outcome{}, err
+	}
+	hasOutgrown, err := hasOutgrownCopy(ctx, a)
+	if err != nil {
+		return Outcome{}, err
+	}
+	if hasOutgrown {
+		return a.LeaveCopies(ctx)
 	}
 	named := a.Live.Release
 	named.Restarts++

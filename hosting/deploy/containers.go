@@ -26,16 +26,16 @@ func checkContainers(ctx context.Context, a *Application, next *spec.ReleaseReco
 			return nil
 		})
 		return err
-	case len(items) == 0:
+	case len(items) == 0, movesOut(a, r, next):
 		return nil
 	}
 	return loss.Person{Say: a.Say}.Accept(lossInLayers(a, r))
 }
 
 // checkContainersAgain follows the look that the project's machine has taken for this release.
-func checkContainersAgain(ctx context.Context, a *Application) error {
+func checkContainersAgain(ctx context.Context, a *Application, next *spec.ReleaseRecord) error {
 	r, err := spec.LoadData(ctx, a.registry(), spec.AppDir(a.App.Name))
-	if err != nil || len(r.InLayers()) == 0 {
+	if err != nil || len(r.InLayers()) == 0 || movesOut(a, r, next) {
 		return err
 	}
 	l := lossInLayers(a, r)
@@ -43,6 +43,11 @@ func checkContainersAgain(ctx context.Context, a *Application) error {
 		return nil
 	}
 	return loss.Person{Say: a.Say}.Accept(l)
+}
+
+// movesOut reports whether the start of a release is to move a copy's data into volumes.
+func movesOut(a *Application, r *spec.DataRecord, next *spec.ReleaseRecord) bool {
+	return r.Move && a.Live.Release.InCopies() && next.Spec.Copies == 0
 }
 
 // lossInLayers lets a copy do only where no visitor can miss the rows of a known database.

@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 	"github.com/honeyant/honeyant/internal/shell"
 )
 
@@ -142,8 +143,12 @@ func checkStoredDatabases(a *Application, next *spec.ReleaseRecord) error {
 
 // warnOfDatabases finds one that the copies have made. The colony's locks keep it whole.
 func warnOfDatabases(ctx context.Context, a *Application, live *spec.ReleaseRecord) {
-	if !isCommandInCopies(&live.Spec) {
+	if live.Spec.Copies == 0 {
 		return
+	}
+	shared := a.roles.DataPaths().Sorted()
+	if live.Spec.Dockerfile {
+		shared = []string{supervisor.VolumesDir}
 	}
 	tree, err := a.tree()
 	if err != nil { // the next deploy looks again
@@ -152,7 +157,7 @@ func warnOfDatabases(ctx context.Context, a *Application, live *spec.ReleaseReco
 	defer tree.Close()
 	ctx, cancel := context.WithTimeout(ctx, glanceDeadline)
 	defer cancel()
-	if all, _ := release.DatabasesIn(ctx, tree.Dir, a.roles.DataPaths().Sorted()); len(all) > 0 { // a part says enough
+	if all, _ := release.DatabasesIn(ctx, tree.Dir, shared); len(all) > 0 { // a part says enough
 		a.Changes.Warn(fmt.Sprintf("Its data have a database, %s. If the copies use it, they lock each other out, and visitors get errors. %s. Or deploy with --copies off.",
 			someOf(printable(all)), serverStep))
 	}
@@ -162,13 +167,13 @@ func warnOfDatabases(ctx context.Context, a *Application, live *spec.ReleaseReco
 // back must stay open. snapshot has the data that come with it, or is "".
 func (a wayBack) settleCopies(ctx context.Context, next *spec.ReleaseRecord, snapshot string) {
 	was := a.Live.Release.InCopies()
-	if next.Spec.Copies == 0 && was {
+	if next.Spec.Copies == 0 && was && !next.Spec.Dockerfile { // that may get its default copy
 		a.Say("That release had no copies, so one program runs it.")
 	}
 	if next.Spec.Copies == 0 || was && snapshot == "" {
 		return
 	}
-	err := cmp.Or(checkCopiesSpec(ctx, a.Application, next), checkStoredDatabases(a.Application, next))
+	err := cmp.Or(checkCopiesSpec(ctx, a.Application, next), checkStoredDatabases(a.Application, next), checkVolumes(ctx, a.Application, &next.Spec))
 	if err == nil && isCommandInCopies(&next.Spec) {
 		err = a.checkShareableAt(ctx, next, snapshot)
 	}

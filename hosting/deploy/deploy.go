@@ -100,7 +100,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 	if err != nil {
 		return nil, err
 	}
-	if err := chooseCopies(a, &appSpec, r); err != nil {
+	if err := cmp.Or(chooseCopies(a, &appSpec, r), chooseContainerCopies(&appSpec, r)); err != nil {
 		return nil, err
 	}
 	if err := chooseWorkers(a, &appSpec, &offered); err != nil {

@@ -20,7 +20,7 @@ import (
 )
 
 func (e *entrance) enterContainer(ctx context.Context, s *spec.Service, c Command) error {
-	all, err := compose.Of(e.mount+e.path, s.Command).Containers(ctx)
+	all, err := compose.Of(e.mount+e.path, s.Command).OfCopy(s.Release).Containers(ctx)
 	if err != nil {
 		return err
 	}

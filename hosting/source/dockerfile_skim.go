@@ -34,6 +34,7 @@ type ImagePlan struct {
 }
 
 type buildStage struct {
+	base      string // the name of an image
 	variables map[string]string
 	exposed   []string // such as "80/tcp"
 	takesPort bool     // it exposes $PORT, to which it gives no value
@@ -110,8 +111,9 @@ func beginStage(words []string, global *buildStage, stages map[string]*buildStag
 	if len(words) == 0 {
 		return s
 	}
-	if base := stages[strings.ToLower(global.expand(words[0]))]; base != nil {
-		s = &buildStage{maps.Clone(base.variables), slices.Clone(base.exposed), base.takesPort}
+	s.base = global.expand(words[0])
+	if base := stages[strings.ToLower(s.base)]; base != nil {
+		s = &buildStage{base.base, maps.Clone(base.variables), slices.Clone(base.exposed), base.takesPort}
 	}
 	if len(words) == 3 { // IMAGE AS NAME
 		stages[strings.ToLower(words[2])] = s
@@ -152,6 +154,9 @@ func (s *buildStage) expose(words []string) {
 		s.takesPort = s.takesPort || portReference.MatchString(word) && (value == "" || value[0] == '/')
 	}
 }
+
+// Base returns the image on which the last stage is built.
+func (p *ImagePlan) Base() string { return p.last.base }
 
 // Port returns the one on which the container serves its site, or 0 if any will do. ofImage has
 // the ports that the built image exposes, which count only if the Dockerfile names none.

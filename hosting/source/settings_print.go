@@ -61,6 +61,7 @@ func SettingsOf(app spec.App, s spec.AppSpec, mount string) (all Section) {
 		add(CommandKey, s.Command...)
 	}
 	all = append(all, tagged...)
+	addIf(s.CopiesOff && s.Copies == 0, "copies", "off")
 	add("public", s.Public)
 	addIf(s.Private == Publish, "private", Publish)
 	addIf(s.Kind == spec.CommandApp && s.Port != 0, "port", strconv.Itoa(s.Port))

@@ -67,6 +67,7 @@ func (k *Copies) Run(ctx context.Context) (next *spec.Service) {
 	standby := &k.standby
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	k.clearContainers(ctx)
 	go standby.watchAllowed(ctx, stop)
 	go k.follow(ctx, stop)
 	for before := k.live.Load().Release; ctx.Err() == nil; due(ctx, worker.Align(lookPace), k.wake) {

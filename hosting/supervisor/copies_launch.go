@@ -28,6 +28,14 @@ func (c *appCopy) start(ctx context.Context, command failover.GuardSpec, lock *f
 	if err := failover.CheckFree(c.client.Port); err != nil {
 		return nil, err
 	}
+	if k := c.container.Load(); k != nil {
+		r, err := k.start(c.keeper.live.Load().version, command, lock, until)
+		if err != nil {
+			return nil, err
+		}
+		c.guard.Store(int64(r.Pid))
+		return c.client.Follow(r), nil
+	}
 	app, err := spec.LoadApp(ctx, registry.Client{Call: c.call}, c.Release.App)
 	if err != nil {
 		return nil, err
@@ -52,9 +60,6 @@ func (c *appCopy) start(ctx context.Context, command failover.GuardSpec, lock *f
 
 // runCopy is Launch for a copy. No runner waits for its answer, so a failure shows as an exit.
 func (l *launch) runCopy(ctx context.Context) error {
-	if l.line() != nil {
-		return errors.New("containers cannot run in copies")
-	}
 	if err := l.addEnvironment(ctx); err != nil {
 		return err
 	}
@@ -91,12 +96,12 @@ func (l *launch) enterColonyView(ctx context.Context) error {
 	return launched{}.send(nil)
 }
 
-// processes returns those below the copy's guard.
-func (c *appCopy) processes(context.Context) []int {
+// processes returns those below the copy's guard, and those in its container.
+func (c *appCopy) processes(ctx context.Context) []int {
 	if !c.client.Runs() {
 		return nil
 	}
-	return proc.WithDescendants(int(c.guard.Load()))[1:]
+	return append(proc.WithDescendants(int(c.guard.Load()))[1:], c.container.Load().processes(ctx)...)
 }
 
 func (c *appCopy) memory() (used, free int64) { return c.used.Load(), c.free.Load() }
@@ -111,7 +116,7 @@ func (c *appCopy) watch(ctx context.Context) {
 		all := c.processes(ctx)
 		c.used.Store(memory.read(ticksOf(all)))
 		c.free.Store(freeMemory())
-		if len(all) > 0 && c.client.Answers() && c.client.Health != nil && !c.view.Load().Holds(all[0]) {
+		if view := c.view.Load(); view != nil && len(all) > 0 && c.client.Answers() && c.client.Health != nil && !view.Holds(all[0]) {
 			c.Say("restarting the command: one of its directories was moved or replaced")
 			c.stop()
 		}

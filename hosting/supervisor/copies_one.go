@@ -45,6 +45,8 @@ type appCopy struct {
 	view     atomic.Pointer[isolation.View]
 	used     atomic.Int64
 	free     atomic.Int64
+
+	container atomic.Pointer[containerCopy] // nil for a command
 }
 
 func (k *Copies) begin(ctx context.Context, release spec.Release) *appCopy {
@@ -58,6 +60,7 @@ func (k *Copies) begin(ctx context.Context, release spec.Release) *appCopy {
 	k.working.Go(func() {
 		defer wait.Wake(k.wake)
 		defer close(c.ended)
+		defer c.stop()
 		if err := c.run(ctx); err != nil && ctx.Err() == nil {
 			c.lack(spec.Problem{Text: honeyant.Plain(err), Do: "Read its log: honeyant app logs " + release.App})
 			_ = wait.For(ctx, checkPace) // then the next one tries
@@ -79,6 +82,7 @@ func (c *appCopy) describe(version uint64) spec.ServiceReport {
 	} else {
 		r.Preparing = len(r.Lacks) == 0
 	}
+	c.container.Load().describe(&r)
 	c.wall.Describe(&r)
 	return r
 }
@@ -88,6 +92,7 @@ func (c *appCopy) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.Command = def.Command
 	lock, port, err := c.takePort(ctx)
 	if err != nil {
 		return err
@@ -97,10 +102,13 @@ func (c *appCopy) run(ctx context.Context) error {
 	own := *def
 	if def.Port != 0 {
 		own.Port = port
-		c.client.Health = &failover.Health{Port: port, Check: new(failover.PortCheck).Check, Answered: func() { wait.Wake(c.keeper.wake) }}
+		c.client.Health = &failover.Health{Port: port, Check: new(failover.PortCheck).Check, Answered: c.answered}
 	}
-	c.Command, c.client.Port, c.client.Timeout = def.Command, own.Port, def.Timeout
+	c.client.Port, c.client.Timeout = own.Port, def.Timeout
 	c.awaitMachine(ctx, &own)
+	if c.line() != nil {
+		c.awaitEngine(ctx, &own)
+	}
 	c.install(ctx)
 	if ctx.Err() != nil {
 		return nil
@@ -110,6 +118,11 @@ func (c *appCopy) run(ctx context.Context) error {
 	c.prepared.Store(true)
 	wait.Wake(c.keeper.wake)
 	return c.serve(ctx, &own, lock)
+}
+
+func (c *appCopy) answered() {
+	c.container.Load().answered()
+	wait.Wake(c.keeper.wake)
 }
 
 // definition makes that of an earlier release again, since the registry has only the live one.
@@ -132,6 +145,11 @@ func (c *appCopy) portFile(port int) string {
 // takePort locks a port against the copies of all applications, also while it is unused.
 func (c *appCopy) takePort(ctx context.Context) (*failover.Lock, int, error) {
 	first := rand.N(copyPorts)
+	if c.line() != nil {
+		if kept := c.ownProject().KeptPort(ctx); kept >= firstCopyPort {
+			first = kept - firstCopyPort
+		}
+	}
 	for i := range copyPorts {
 		port := firstCopyPort + (first+i)%copyPorts
 		if listens(port) {

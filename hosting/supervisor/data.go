@@ -79,6 +79,20 @@ func (s *Service) owner(ctx context.Context) (o api.Ownership, err error) {
 	return o, err
 }
 
+func (s *Service) learnSelf(ctx context.Context) error {
+	var status api.Status
+	if err := api.StatusMethod.Query(ctx, s.call, &status); err != nil {
+		return err
+	}
+	s.Self = spec.DataMachine{ID: status.Self, Name: status.Self}
+	for _, n := range status.Nodes {
+		if n.ID == status.Self && n.Name != "" {
+			s.Self.Name = n.Name
+		}
+	}
+	return nil
+}
+
 // line returns nil unless the command is Compose's.
 func (s *Service) line() *compose.Line {
 	l := compose.Parse(s.Dir, s.Command)

@@ -20,6 +20,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/forward"
 	"github.com/honeyant/honeyant/hosting/isolation"
 	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/internal/host/firewall"
 	"github.com/honeyant/honeyant/internal/lazyregexp"
 )
@@ -35,7 +36,12 @@ func (s *Service) isApp() bool { return s.Release != spec.Release{} }
 
 // runFile names one of the service's files for Compose.
 func (s *Service) runFile(ending string) string {
-	return "/run/" + spec.Service{Path: s.Path}.Unit() + ending
+	return "/run/" + spec.Service{Path: s.Path}.Unit() + s.copySuffix() + ending
+}
+
+// copySuffix keeps the files of two copies on one machine apart.
+func (s *Service) copySuffix() string {
+	return strings.TrimPrefix(compose.NameOf(s.Release), source.ComposeName(s.Release.App))
 }
 
 func loadApp(ctx context.Context, s *Service, named spec.Release) (compose.App, error) {
@@ -98,7 +104,7 @@ func readRelease(ctx context.Context, s *Service, app compose.App, reader string
 	if err != nil {
 		return p, err
 	}
-	root := fmt.Sprintf("/run/honeyant-release-%s.%s", s.Release.App, reader)
+	root := fmt.Sprintf("/run/honeyant-release-%s.%s", s.Release.App+s.copySuffix(), reader)
 	defer os.RemoveAll(root) // else the next one does
 	if err := outline(s, root, p.files); err != nil {
 		return p, err
@@ -154,7 +160,11 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 	if err != nil {
 		return nil, nil, err
 	}
-	app.Logs, err = l.project().Logs(ctx)
+	app.Logs, err = l.ownProject().Logs(ctx)
+	if err == nil && l.Release.InCopies() {
+		app.Copy, app.CopyPort = l.Release, l.Port
+		err = compose.ProvideNetwork(ctx, app.Name)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -134,10 +134,15 @@ func (w *workshop) checkPort(ctx context.Context) error {
 	if w.lone == nil {
 		return nil
 	}
-	key := w.use.Images[imageKey(compose.LoneService, w.config.Services[compose.LoneService])]
-	image, err := compose.FindImage(ctx, w.pinnedName(key))
-	if image != nil { // else it has run before, and the start fetches it
+	image, err := w.loneImage(ctx)
+	if image != nil {
 		_, err = w.lone.ForImage(image)
 	}
 	return err
+}
+
+// loneImage returns nil for one that has run on another machine. The start fetches that.
+func (w *workshop) loneImage(ctx context.Context) (*compose.Image, error) {
+	key := w.use.Images[imageKey(compose.LoneService, w.config.Services[compose.LoneService])]
+	return compose.FindImage(ctx, w.pinnedName(key))
 }

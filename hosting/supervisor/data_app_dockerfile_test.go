@@ -49,7 +49,7 @@ func TestTheImagesUserGetsItsVolumes(t *testing.T) {
 
 func TestEachLineOfABuildIsMarked(t *testing.T) {
 	var log strings.Builder
-	m := markedLines{to: &log, mark: "| "}
+	m := wholeLines{say: func(line string) { log.WriteString("| " + line + "\n") }}
 	for _, piece := range []string{"on", "e\r\n\n1%\rtwo\nthr", "", "ee"} {
 		fmt.Fprint(&m, piece)
 	}

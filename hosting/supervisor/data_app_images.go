@@ -28,7 +28,8 @@ type workshop struct {
 
 	line   *compose.Line // nil until the copy is needed
 	config *compose.Config
-	lone   *compose.AppLine // only with a Dockerfile
+	lone   *compose.AppLine  // only with a Dockerfile
+	output func(line string) // gets that of a build, if it is not for the log
 
 	use  spec.ImageUse
 	pins map[string]spec.PinnedImage
@@ -39,7 +40,9 @@ func newWorkshop(s *Service, named spec.Release, r *spec.DataRecord) *workshop {
 	return &workshop{Service: s, release: named, record: r, use: use, pins: map[string]spec.PinnedImage{}}
 }
 
-func (w *workshop) copyDir() string { return filepath.Join(w.NodeDir, "builds", w.release.App) }
+func (w *workshop) copyDir() string {
+	return filepath.Join(w.NodeDir, "builds", w.release.App+w.copySuffix())
+}
 
 func (w *workshop) close() {
 	_ = os.RemoveAll(w.copyDir()) // else the next one does
@@ -140,7 +143,8 @@ func (w *workshop) pin(ctx context.Context, config *compose.Config) error {
 				key = w.record.BuiltFor(w.release, config.Arguments)[named]
 			}
 			pin, pinned := w.record.Images[key]
-			if pinned && builds && w.isLost(ctx, key, service.Tag, pin) {
+			mayRebuild := !w.Release.InCopies() || w.record.Last.ID == w.Self.ID // another copy may have it
+			if pinned && builds && mayRebuild && w.isLost(ctx, key, service.Tag, pin) {
 				w.Say(fmt.Sprintf("the image %s is gone, so it is built again from the files of release %d", key, w.release.Number))
 				pinned = false
 			}
@@ -155,6 +159,12 @@ func (w *workshop) pin(ctx context.Context, config *compose.Config) error {
 		}
 	}
 	return nil
+}
+
+// noteBuilt records the images before their release starts.
+func (w *workshop) noteBuilt(r *spec.DataRecord) {
+	r.NoteUse(w.use, w.pins)
+	w.becomeLast(r, w.release)
 }
 
 // isLost reports whether a built image is neither here nor in the colony. It is false in doubt.
@@ -207,7 +217,10 @@ func (w *workshop) obtain(ctx context.Context, name string, service *compose.Ser
 // choose is chooseImages for an application.
 func (w *workshop) choose(ctx context.Context, config *compose.Config) (chosenImages, error) {
 	defer w.close()
-	err := w.pin(ctx, config)
+	err := w.buildOnce(ctx, config)
+	if err == nil {
+		err = w.pin(ctx, config)
+	}
 	c := chosenImages{pins: w.pins, others: map[string]string{}, use: w.use}
 	if err != nil {
 		return c, err
@@ -235,7 +248,7 @@ func (w *workshop) requirePinned(ctx context.Context, key, tag string, pin spec.
 	if image != nil || err != nil {
 		return image, err
 	}
-	if err := w.fetch(ctx, key, pin); err != nil {
+	if err := w.awaitStored(ctx, key, pin); err != nil {
 		return nil, err
 	}
 	image, err = w.findPinned(ctx, key, tag, pin)

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -38,8 +39,8 @@ func PrepareFiles(ctx context.Context, call func(ctx context.Context, method str
 }
 
 func askToPrepare(ctx context.Context, s *Service, wanted spec.Preparation) error {
-	first, err := s.owner(ctx)
-	if err != nil || first.Node == "" || first.Silent {
+	isGone := s.followPreparer(ctx)
+	if isGone == nil {
 		return nil
 	}
 	r, err := s.change(ctx, func(r *spec.DataRecord) { r.Next = &wanted })
@@ -48,9 +49,7 @@ func askToPrepare(ctx context.Context, s *Service, wanted spec.Preparation) erro
 		if r.Next.Failure != "" {
 			return errors.New(r.Next.Failure)
 		}
-		now, err := s.owner(ctx)
-		moved := err == nil && (now.Epoch != first.Epoch || now.Node != first.Node || now.Silent)
-		if moved || !r.Next.Began && time.Since(asked) > beginDeadline || time.Since(asked) > imageDeadline {
+		if isGone(r.Next) || !r.Next.Began && time.Since(asked) > beginDeadline || time.Since(asked) > imageDeadline {
 			return nil
 		}
 		if err := wait.For(ctx, min(nextPace/10+time.Since(asked)/40, nextPace)); err != nil {
@@ -58,6 +57,28 @@ func askToPrepare(ctx context.Context, s *Service, wanted spec.Preparation) erro
 		}
 	}
 	return err
+}
+
+// followPreparer returns nil if no machine runs the service. Else the result reports whether the
+// machine that was to carry a request out has stopped running it.
+func (s *Service) followPreparer(ctx context.Context) func(*spec.Preparation) bool {
+	first, err := s.owner(ctx)
+	if err != nil || first.Silent {
+		return nil
+	}
+	if first.Node != "" {
+		return func(*spec.Preparation) bool {
+			now, err := s.owner(ctx)
+			return err == nil && (now.Epoch != first.Epoch || now.Node != first.Node || now.Silent)
+		}
+	}
+	if nodes, _ := s.answeringCopies(ctx); len(nodes) == 0 { // then the start does the work
+		return nil
+	}
+	return func(p *spec.Preparation) bool {
+		nodes, err := s.answeringCopies(ctx)
+		return err == nil && p.Began && !slices.Contains(nodes, p.By)
+	}
 }
 
 // endPreparation takes a request away, or leaves its failure.
@@ -81,11 +102,12 @@ func (k *DataWatch) servePreparations(ctx context.Context, uid uint32) {
 			continue
 		}
 		err := k.edit(ctx, func(r *spec.DataRecord) {
-			if next.Is(r.Next) {
-				r.Next.Began = true
+			if next.Is(r.Next) && !r.Next.Began {
+				r.Next.Began, r.Next.By = true, k.Self.ID
+				r.Started = k.Release // a copy may have failed its trial since
 			}
 		})
-		if err == nil {
+		if now := k.record.Load().Next; err == nil && next.Is(now) && now.By == k.Self.ID {
 			k.prepare(ctx, *next, uid)
 		}
 	}
@@ -106,7 +128,7 @@ func (k *DataWatch) prepare(ctx context.Context, wanted spec.Preparation, uid ui
 	if wanted.Files {
 		err = k.stageFiles(ctx, wanted.Release, uid)
 	} else {
-		err = k.getImages(ctx, wanted.Release)
+		err = newWorkshop(&k.Service, wanted.Release, k.record.Load()).getImages(ctx)
 	}
 	if err == nil && !wanted.Files { // the deploy must know of a database that is only seconds old
 		err = k.noteLayers(ctx)
@@ -126,8 +148,7 @@ func (k *DataWatch) stageFiles(ctx context.Context, named spec.Release, uid uint
 	return tree.Prepare(ctx, named.Files)
 }
 
-func (k *DataWatch) getImages(ctx context.Context, named spec.Release) error {
-	w := newWorkshop(&k.Service, named, k.record.Load())
+func (w *workshop) getImages(ctx context.Context) error {
 	defer w.close()
 	if err := w.open(ctx); err != nil {
 		return err
@@ -135,8 +156,9 @@ func (k *DataWatch) getImages(ctx context.Context, named spec.Release) error {
 	if err := w.pin(ctx, w.config); err != nil {
 		return err
 	}
-	if err := errors.Join(w.checkPort(ctx), w.checkHidden(ctx)); err != nil {
+	if err := errors.Join(w.checkPort(ctx), w.checkHidden(ctx), w.checkShared(ctx)); err != nil {
 		return err
 	}
-	return k.edit(ctx, func(r *spec.DataRecord) { r.NoteUse(w.use, w.pins) })
+	_, err := w.change(ctx, w.noteBuilt)
+	return err
 }

@@ -5,8 +5,6 @@ package supervisor
 import (
 	"bytes"
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -18,25 +16,27 @@ const longestBuildLine = 8 << 10
 
 // runLogged takes both outputs, since the builders differ in which they use.
 func (w *workshop) runLogged(cmd *exec.Cmd) error {
-	mark := spec.ImageBuildMark(w.release.Number)
-	stdout, stderr := &markedLines{to: os.Stdout, mark: mark}, &markedLines{to: os.Stdout, mark: mark}
+	say := w.output
+	if say == nil {
+		say = func(line string) { fmt.Println(spec.ImageBuildMark(w.release.Number) + line) }
+		defer w.Say(spec.ImageBuildEndLine(w.release.Number))
+	}
+	stdout, stderr := &wholeLines{say: say}, &wholeLines{say: say}
 	cmd.Stdout, cmd.Stderr = stdout, stderr
 	err := compose.Run(cmd)
 	stdout.flush()
 	stderr.flush()
-	w.Say(spec.ImageBuildEndLine(w.release.Number))
 	return err
 }
 
-// markedLines writes only whole lines, so two of them can share a file.
-type markedLines struct {
-	to   io.Writer
-	mark string
+// wholeLines writes only whole lines, so two of them can share a file.
+type wholeLines struct {
+	say  func(line string)
 	rest []byte
 }
 
 // Write never fails, since a build must not end for the lack of a log.
-func (m *markedLines) Write(text []byte) (int, error) {
+func (m *wholeLines) Write(text []byte) (int, error) {
 	for piece := range bytes.Lines(text) {
 		m.rest = append(m.rest, piece...)
 		if piece[len(piece)-1] == '\n' || len(m.rest) > longestBuildLine {
@@ -46,11 +46,11 @@ func (m *markedLines) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-func (m *markedLines) flush() {
+func (m *wholeLines) flush() {
 	line := bytes.TrimRight(m.rest, " \r\n")
 	line = line[bytes.LastIndexByte(line, '\r')+1:] // a terminal would have overwritten the rest
 	if len(line) > 0 {
-		fmt.Fprintf(m.to, "%s%s\n", m.mark, line)
+		m.say(string(line))
 	}
 	m.rest = m.rest[:0]
 }

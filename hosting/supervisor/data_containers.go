@@ -82,7 +82,7 @@ func (r *run) serveImages(ctx context.Context) {
 			continue
 		}
 		record := r.data.record.Load()
-		err = imageStore{&r.data.Service}.saveImages(ctx, record)
+		err = imageStore{&r.data.Service}.serve(ctx, record)
 		r.learn(func(f *facts) { f.unsaved = err })
 		pause = wait.Next(pause, checkPace, longestFetchPause)
 		if err == nil {

@@ -269,8 +269,8 @@ func (k *DataWatch) awaitImage(ctx context.Context, key string, pin spec.PinnedI
 		e.fetching = done
 		go func() { done <- k.fetch(ctx, key, pin) }()
 	}
-	o, err := k.owner(ctx)
-	runs := o.Node != "" && !o.Silent && !o.Mine || k.record.Load().Last.ID == "" && time.Since(e.enrolled) < gatherDeadline
+	runs, err := k.runsElsewhere(ctx)
+	runs = runs || (k.record.Load().Last.ID == "" || k.Release.InCopies()) && time.Since(e.enrolled) < gatherDeadline
 	if e.failure == nil || runs && errors.Is(e.failure, errNotSaved) {
 		v := lacking(fmt.Sprintf("the image %s is being fetched", key), waitStep)
 		v.fetching = true
@@ -281,4 +281,13 @@ func (k *DataWatch) awaitImage(ctx context.Context, key string, pin spec.PinnedI
 		return lacking(text, "It is tried again. Check the network and the free space there: docker system df"), err
 	}
 	return lacking(text, "Bring a machine back that has it. Or take any image of that name: "+k.step("--abandon", key)), err
+}
+
+func (s *Service) runsElsewhere(ctx context.Context) (bool, error) {
+	if s.Release.InCopies() {
+		nodes, err := s.answeringCopies(ctx)
+		return len(nodes) > 0, err
+	}
+	o, err := s.owner(ctx)
+	return o.Node != "" && !o.Silent && !o.Mine, err
 }

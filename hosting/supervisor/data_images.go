@@ -48,7 +48,7 @@ func (s *Service) archiveOf(key string, pin spec.PinnedImage) string {
 }
 
 func (s *Service) pinOf(image *compose.Image) spec.PinnedImage {
-	pin := spec.PinnedImage{Sum: image.Sum(), Tagged: image.Sum(), Arch: runtime.GOARCH, Built: image.Built()}
+	pin := spec.PinnedImage{Sum: image.Sum(), Tagged: image.Sum(), Arch: runtime.GOARCH, Built: image.Built(), Stateless: len(image.Config.Volumes) == 0}
 	for _, digest := range image.RepoDigests {
 		if pin.Digest == "" && !strings.HasPrefix(digest, "honeyant.invalid/") {
 			pin.Digest = digest
@@ -120,7 +120,9 @@ type chosenImages struct {
 
 // note stores them in the record of a start.
 func (c chosenImages) note(r *spec.DataRecord, named spec.Release) {
-	r.Next = nil
+	if !named.InCopies() { // else another machine may be at it
+		r.Next = nil
+	}
 	if c.use.Number == 0 {
 		r.Images, r.Uses = c.pins, nil
 	} else {

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -107,6 +108,25 @@ func (s imageStore) presentLayers(ctx context.Context) map[string]bool {
 		}
 	}
 	return present
+}
+
+// serve is saveImages for a service that may run in copies. There, only the machine with an image
+// stores it, and the last one prunes. It reads the record again, which may name more by its turn.
+func (s imageStore) serve(ctx context.Context, r *spec.DataRecord) error {
+	if !s.Release.InCopies() {
+		return s.saveImages(ctx, r)
+	}
+	isDue := func(pin spec.PinnedImage) bool { return pin.Wanted && pin.Archive == "" }
+	if r.Last.ID != s.Self.ID && !slices.ContainsFunc(slices.Collect(maps.Values(r.Images)), isDue) {
+		return nil
+	}
+	return s.inTurn(ctx, storing, func() error {
+		now, err := s.Load(ctx)
+		if err != nil {
+			return err
+		}
+		return s.saveImages(ctx, now)
+	})
 }
 
 // saveImages stores the wanted images in the directory, and removes those that are pinned no more.

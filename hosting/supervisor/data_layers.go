@@ -55,6 +55,9 @@ func (s *Service) replaceLayers(r *spec.DataRecord, items []spec.DataItem) {
 	for _, item := range items {
 		r.Add(item)
 	}
+	if len(items) > 0 && s.Release.InCopies() && !r.Move { // only that machine reports and moves them
+		r.Last = s.Self
+	}
 }
 
 // layerWatch is what one look at the layers leaves for the next.
@@ -75,7 +78,7 @@ func (r *run) watchLayers(ctx context.Context, w *layerWatch) {
 	if began.Before(w.due) && stamp == w.stamp && slices.Equal(w.ignored, record.Ignored) {
 		return
 	}
-	err := k.noteLayers(ctx)
+	err := errors.Join(k.removeRetired(ctx, record), k.noteLayers(ctx))
 	r.learn(func(f *facts) { f.unseen = err })
 	pause := min(layerThrift*time.Since(began), longestLayerPause)
 	switch {

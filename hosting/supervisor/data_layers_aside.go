@@ -45,18 +45,15 @@ func (l *launch) mayRenew(config *compose.Config) bool {
 
 // setAside copies the layers' data, unless the project is sure to start as it did last time.
 func (l *launch) setAside(ctx context.Context, root *os.Root, r *spec.DataRecord, form []byte, mayRenew bool) error {
+	if err := l.removeRetired(ctx, r); err != nil {
+		return err
+	}
 	note := filepath.Join(l.NodeDir, projectsDir, spec.Service{Path: l.Path}.Unit())
 	last, _ := os.ReadFile(note) // then it counts as changed
 	if bytes.Equal(last, form) && !mayRenew {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
-	defer cancel()
-	layers, err := l.protect(l.project(), r).Layers(ctx)
-	if err == nil && len(layers) > 0 {
-		err = l.keepLayers(ctx, root, layers)
-	}
-	if err != nil {
+	if err := l.keepLayersOf(ctx, root, l.protect(l.ownProject(), r)); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(note), 0o700); err != nil {
@@ -65,29 +62,39 @@ func (l *launch) setAside(ctx context.Context, root *os.Root, r *spec.DataRecord
 	return nodeconfig.WriteFile(note, form, 0o600)
 }
 
+func (s *Service) keepLayersOf(ctx context.Context, root *os.Root, p compose.Project) error {
+	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
+	defer cancel()
+	layers, err := p.Layers(ctx)
+	if err != nil || len(layers) == 0 {
+		return err
+	}
+	return s.keepLayers(ctx, root, layers)
+}
+
 // keepLayers falls back to the machine's disk, so that a full colony stops no way back.
-func (l *launch) keepLayers(ctx context.Context, root *os.Root, layers []compose.Layer) error {
+func (s *Service) keepLayers(ctx context.Context, root *os.Root, layers []compose.Layer) error {
 	const said = "its containers may be replaced, so a copy of their data outside the volumes is in "
 	mark := markOf(layers)
 	dir := replacedDir + "/containers-" + time.Now().UTC().Format("20060102-150405.000") + mark
 	failure := exportToColony(ctx, root, dir, layers)
 	if failure == nil {
-		l.Say(said + filepath.Join(l.Dir, dir))
+		s.Say(said + filepath.Join(s.Dir, dir))
 		dropEarlierCopies(root, dir, mark)
 		return nil
 	}
-	into, err := os.MkdirTemp(l.NodeDir, "replaced-"+filepath.Base(l.Path)+"-*"+mark)
+	into, err := os.MkdirTemp(s.NodeDir, "replaced-"+filepath.Base(s.Path)+"-*"+mark)
 	if err != nil {
 		return errors.Join(failure, err)
 	}
 	if err := exportLayers(ctx, layers, into); err != nil {
 		return errors.Join(failure, err, os.RemoveAll(into))
 	}
-	l.Say(fmt.Sprintf("%s%s on %s. The colony has not taken it: %v", said, into, l.Self.Name, failure))
-	if err := fsutil.Sync(os.Open(l.NodeDir)); err != nil {
+	s.Say(fmt.Sprintf("%s%s on %s. The colony has not taken it: %v", said, into, s.Self.Name, failure))
+	if err := fsutil.Sync(os.Open(s.NodeDir)); err != nil {
 		return err
 	}
-	if disk, err := os.OpenRoot(l.NodeDir); err == nil { // else they stay
+	if disk, err := os.OpenRoot(s.NodeDir); err == nil { // else they stay
 		defer disk.Close()
 		dropEarlierCopies(disk, filepath.Base(into), mark)
 	}

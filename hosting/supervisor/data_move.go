@@ -35,6 +35,9 @@ const (
 	replacedDir = topDir + "/replaced"
 )
 
+// VolumesDir has the volumes of a service's containers, below its directory.
+const VolumesDir = volumesDir
+
 // placeOf returns where an item lies below the service's directory.
 func placeOf(key string) string {
 	if filepath.IsAbs(key) {

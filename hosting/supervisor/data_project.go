@@ -37,6 +37,9 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if r.Move && r.Last.ID == l.Self.ID {
 		r, err = l.rescue(ctx, r)
 	}
+	if err == nil {
+		err = l.checkMovedOut(r)
+	}
 	if err != nil {
 		return err
 	}
@@ -64,24 +67,18 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if err != nil {
 		return err
 	}
-	if l.lone != nil {
-		err = loneVolumes{&l.Service}.splitVolumes(root, config.Services[compose.LoneService].Implied)
-	}
-	if err != nil {
-		return err
-	}
 	stores := slices.DeleteFunc(config.Stores(), func(s compose.Store) bool { return slices.Contains(foreign, s) })
-	places, err := l.places(root, stores, r)
-	if err != nil {
+	var places map[compose.Store]compose.Store
+	provide := func() (err error) {
+		places, err = l.provideStores(ctx, root, config, stores, r)
 		return err
 	}
-	if l.files != nil { // else a container's user could get the files that Compose reads
-		err = l.prepareBinds(ctx, root, config)
+	if len(stores) == 0 {
+		err = provide()
+	} else {
+		err = l.inTurn(ctx, givingVolumes, provide)
 	}
 	if err != nil {
-		return err
-	}
-	if err := l.fitToImage(ctx, root, config); err != nil {
 		return err
 	}
 	override, err := config.Override(images.others, places)
@@ -95,13 +92,30 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 		}
 		l.Args = line.With(config, file)
 	}
-	if err := l.project().Reuse(ctx, config); err != nil {
+	if err := l.ownProject().Reuse(ctx, config); err != nil {
 		l.Say("a container may lack its restart policy: " + err.Error())
 	}
 	if l.Release.Paused { // the container of a migration is removed, so its layer must not be watched
 		return nil
 	}
 	return launched{Tags: images.tags, InPlace: l.isApp() && l.files == nil}.send(nil)
+}
+
+// provideStores makes them usable, and returns where they lie.
+func (l *launch) provideStores(ctx context.Context, root *os.Root, config *compose.Config, stores []compose.Store, r *spec.DataRecord) (map[compose.Store]compose.Store, error) {
+	if l.lone != nil {
+		if err := (loneVolumes{&l.Service}).splitVolumes(root, config.Services[compose.LoneService].Implied); err != nil {
+			return nil, err
+		}
+	}
+	places, err := l.places(root, stores, r)
+	if err == nil && l.files != nil { // else a container's user could get the files that Compose reads
+		err = l.prepareBinds(ctx, root, config)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return places, l.fitToImage(ctx, root, config)
 }
 
 // implyVolumes keeps each anonymous volume that has data, also if neither file nor image names it.

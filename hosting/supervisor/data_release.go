@@ -25,6 +25,10 @@ func (l *launch) prepareRelease(ctx context.Context) error {
 	if err := l.addEnvironment(ctx); err != nil {
 		return err
 	}
+	if l.Release.InCopies() { // its runner has installed it
+		l.Say(spec.StartLine(l.Release))
+		return nil
+	}
 	if err := l.install(ctx); err != nil {
 		return fmt.Errorf("cannot install release %d: %w", l.Release.Number, err)
 	}

@@ -110,7 +110,11 @@ func awaited(r *spec.DataRecord, members []spec.Machine, name string) (spec.Data
 }
 
 // MoveIn has the local data and some more paths moved, and waits until the service answers again.
-func (s *Service) MoveIn(ctx context.Context, paths []string) error {
+// Copies move nothing, so leaveCopies must then start a release without them.
+func (s *Service) MoveIn(ctx context.Context, paths []string, leaveCopies func() error) error {
+	if s.Release.InCopies() && s.line() == nil {
+		return refuse("copies keep no data on a machine's disk. To share a directory among them, deploy with --data")
+	}
 	reports, err := s.Reports(ctx)
 	if err != nil {
 		return err
@@ -124,12 +128,18 @@ func (s *Service) MoveIn(ctx context.Context, paths []string) error {
 			return refuse("the runner on %s is from before the upgrade, and would start without the moved data. Restart it first; see: honeyant service ls", m.Name)
 		}
 	}
-	_, err = s.update(ctx, func(r *spec.DataRecord) error {
+	r, err := s.update(ctx, func(r *spec.DataRecord) error {
 		if owner.Node != "" && !slices.Contains(r.Enrolled, owner.Node) {
 			r.Last = spec.DataMachine{ID: owner.Node, Name: owner.Name}
 		}
+		if s.Release.InCopies() && len(r.InLayers()) == 0 {
+			return refuse("its containers have no data outside their volumes. To keep a directory, name it in the Dockerfile with VOLUME")
+		}
 		return s.request(r, paths, reports)
 	})
+	if err == nil && r.Move && s.Release.InCopies() {
+		err = leaveCopies()
+	}
 	if err != nil {
 		return err
 	}

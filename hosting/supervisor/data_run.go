@@ -90,7 +90,7 @@ func (r *run) known() facts {
 
 // Start is failover.StartGuard, by way of Launch, for a version of the definition.
 func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failover.Lock, until time.Time) (failover.Process, error) {
-	l := launch{Service: k.Service, Program: spec.Path, Args: spec.Args, LowPort: spec.LowPort}
+	l := launch{Service: k.Service, Program: spec.Path, Args: spec.Args, LowPort: spec.LowPort, Port: k.copyPort}
 	l.Version, l.User, l.UserEnv = version, spec.User, spec.UserEnv
 	text, err := json.Marshal(l)
 	if err != nil {
@@ -104,7 +104,7 @@ func (k *DataWatch) Start(version uint64, spec failover.GuardSpec, lock *failove
 	defer theirs.Close()
 	spec.Path, spec.Args = proc.Self.Program(), []string{os.Args[0], LaunchArgument}
 	spec.User, spec.UserEnv = nil, []string{launchVariable + "=" + string(text)}
-	spec.Containers = k.Protect(spec.Containers)
+	spec.Containers = k.Protect(spec.Containers).OfCopy(k.Release)
 	spec.Pass(theirs)
 	r := &run{data: k, uid: l.uid(), ended: make(chan failover.Outcome, 1), socket: pair[0], written: map[string]witness{}, lastRead: time.Now()}
 	r.started = r.lastRead
@@ -139,7 +139,7 @@ func (r *run) watch() {
 		case <-reads.C:
 			reads.Reset(worker.UntilNext(readPace))
 			r.read(ctx)
-			if r.known().began && r.data.record.Load().Move && !r.moving.Load() {
+			if r.known().began && r.data.record.Load().Move && !r.data.Release.InCopies() && !r.moving.Load() {
 				r.moving.Store(true)
 				go r.restartForMove(ctx)
 			}
@@ -162,9 +162,10 @@ func (r *run) watch() {
 				}
 			}
 			if !out.Killed && out.Code == 0 && r.data.line() != nil {
-				out.Crash = r.data.project().LastCrash(last, r.started)
+				out.Crash = r.data.ownProject().LastCrash(last, r.started)
 			}
 			stop()
+			r.data.forgetCopy()
 			r.close()
 			if failure := r.known().Failure; failure != "" && !out.Killed {
 				out.Error = failure

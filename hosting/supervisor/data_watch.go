@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/honeyant/honeyant"
-	"github.com/honeyant/honeyant/api"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/wait"
@@ -40,8 +39,9 @@ type DataWatch struct {
 	// Wake is the Standby's. It may be nil.
 	Wake chan<- struct{}
 
-	record atomic.Pointer[spec.DataRecord]
-	run    atomic.Pointer[run] // the latest
+	copyPort int // see compose.App
+	record   atomic.Pointer[spec.DataRecord]
+	run      atomic.Pointer[run] // the latest
 
 	// Only the goroutine of Lacks and Describe uses these.
 	checked   *spec.DataRecord
@@ -81,15 +81,8 @@ func (k *DataWatch) open(ctx context.Context, def *spec.Service) (err error) {
 			return errNoUser
 		}
 	}
-	var status api.Status
-	if err := api.StatusMethod.Query(ctx, k.call, &status); err != nil {
+	if err := k.learnSelf(ctx); err != nil {
 		return err
-	}
-	k.Self = spec.DataMachine{ID: status.Self, Name: status.Self}
-	for _, n := range status.Nodes {
-		if n.ID == status.Self && n.Name != "" {
-			k.Self.Name = n.Name
-		}
 	}
 	if err := k.introduce(ctx); err != nil {
 		return err
@@ -185,7 +178,7 @@ func (k *DataWatch) check(ctx context.Context) (v checkResult, err error) {
 		v, err = k.checkProject(ctx)
 	}
 	r := k.record.Load()
-	if other, barred := r.Bars(k.Self); barred {
+	if other, barred := k.bars(r); barred {
 		text := fmt.Sprintf("its data are on the disk of %s: %s", other.Name, spec.NameItems(r.On(other)))
 		if r.Move {
 			text = fmt.Sprintf("%s is moving its data into the colony", other.Name)

@@ -1,0 +1,61 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/compose"
+)
+
+var secondInCopies = spec.Release{App: "shop", Number: 2, Files: "second", Copies: spec.OnEachMachine}
+
+func TestACopyStartsOnlyWhereItsDatabaseIs(t *testing.T) {
+	onAda, onBob := &Service{Self: ada, Release: secondInCopies}, &Service{Self: bob, Release: secondInCopies}
+	r := &spec.DataRecord{Last: bob}
+	onAda.replaceLayers(r, []spec.DataItem{{On: ada, Container: "web", Path: "/db"}})
+	refused(t, onBob.begin(r), "on the disk of ada")
+	onBob.replaceLayers(r, []spec.DataItem{{On: bob, Container: "web", Path: "/db"}})
+	check(t, errors.Join(onBob.begin(r), onAda.begin(r)))
+}
+
+func TestAFailedMoveLeavesACopyItsContainer(t *testing.T) {
+	r := &spec.DataRecord{Started: secondInCopies, Failure: "nothing was moved", Local: []spec.DataItem{{Container: "web", Path: "/db"}}}
+	refused(t, (&Service{Release: spec.Release{App: "shop", Number: 3}}).checkMovedOut(r), "nothing was moved")
+	check(t, (&Service{Release: secondInCopies}).checkMovedOut(r))
+}
+
+func TestOnlyOneCopyBuildsAnImage(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	r.Release = secondInCopies
+	empty, err := r.change(ctx, func(record *spec.DataRecord) { record.Local, record.Move = nil, false })
+	check(t, err)
+	project := &compose.Config{Services: map[string]*compose.Service{"web": {Tag: "shop-web", Build: "."}}}
+	for _, machine := range []spec.DataMachine{bob, ada} {
+		r.Self = machine
+		w := newWorkshop(&r.Service, r.Release, empty)
+		w.line = prunedEngine(t)
+		check(t, errors.Join(w.buildOnce(ctx, project), w.pin(ctx, project)))
+		if hasBuilt := exists("build"); hasBuilt != (machine == bob) {
+			t.Errorf("%s has built: %v", machine.Name, hasBuilt)
+		}
+	}
+	r.Release.Number--
+	if record, err := r.update(ctx, r.begin); err != nil || record.Last != bob {
+		t.Errorf("a restart of the release before would build it again: %+v, %v", record, err)
+	}
+}
+
+func TestCopiesTakeTurns(t *testing.T) {
+	s := &Service{Dir: t.TempDir(), Release: secondInCopies}
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	nothing := func() error { return nil }
+	check(t, s.inTurn(t.Context(), storing, func() error {
+		refused(t, s.inTurn(ctx, storing, nothing), "the other copies")
+		return s.inTurn(t.Context(), givingVolumes, nothing)
+	}))
+	check(t, s.inTurn(t.Context(), storing, nothing))
+}
