@@ -21,6 +21,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
 	"github.com/honeyant/honeyant/hosting/remote"
+	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
 )
 
@@ -61,6 +62,7 @@ func openColony(ctx context.Context, o *options) (*deploy.Colony, error) {
 
 func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error {
 	r := &in.Request
+	release.SpareMemory(len(r.Manifest.Entries))
 	colony, err := openColony(ctx, o)
 	if err != nil {
 		return err
@@ -88,6 +90,7 @@ func receiveRelease(ctx context.Context, o *options, in *source.Receiver) error 
 	if err := a.Receive(ctx, next, r, in.Ask); err != nil {
 		return err
 	}
+	r.Manifest = nil // the install may need its memory
 	senderHasGone := in.WatchSender()
 	a.Builder.IsAbandoned = func() bool { return senderHasGone() || hasLostReader() }
 	if r.Database == "" && a.App.Database != nil {

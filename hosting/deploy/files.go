@@ -101,7 +101,7 @@ func commitNote(commit string, isExact bool) string {
 
 // forgetFiles frees memory for an install in another process.
 func (a *Application) forgetFiles() {
-	a.digests = nil
+	a.digests, a.offered = nil, nil
 	a.decoded.Forget()
 }
 

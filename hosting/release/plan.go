@@ -62,7 +62,7 @@ const (
 // newPlan compares the manifests. It has not yet looked at the directory.
 func (t *Tree) newPlan(known state, sum string, target *manifest.Manifest) (*plan, error) {
 	p := &plan{dir: t.Dir, target: target, digests: t.Digests, own: map[string]bool{}, fates: map[string]dirAction{}}
-	spareMemory(len(target.Entries))
+	SpareMemory(len(target.Entries))
 	p.wanted, p.replaceable, p.returns = manifest.CatalogOf(target.Entries), map[string][]entry{}, map[string]entry{}
 	p.built = target.Built()
 	p.data, p.added = newData(t.Dir, t.Roles, known.Bringing), spec.Paths{}

@@ -14,8 +14,9 @@ const (
 	sparingPercent = 20
 )
 
-// spareMemory lasts until the process ends, since its other steps have the same lists.
-func spareMemory(entries int) {
+// SpareMemory has a process collect its garbage sooner, if it works on a manifest with so many
+// entries. That lasts until it ends, since its other steps have the same lists.
+func SpareMemory(entries int) {
 	if entries >= worthSparing {
 		debug.SetGCPercent(sparingPercent)
 	}

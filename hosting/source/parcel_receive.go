@@ -4,6 +4,7 @@ package source
 
 import (
 	"bufio"
+	"bytes"
 	"compress/flate"
 	"encoding/json"
 	"errors"
@@ -42,7 +43,8 @@ func Receive(from io.Reader, to io.Writer) (*Receiver, error) {
 	if err := d.Decode(&sent); err != nil {
 		return nil, fmt.Errorf("the deploy cannot be read; if your honeyant is newer than the colony's, run honeyant upgrade with all machines: %w", err)
 	}
-	r.from = bufio.NewReader(io.MultiReader(d.Buffered(), r.from))
+	ahead, _ := io.ReadAll(d.Buffered()) // a copy, since the decoder's buffer has the whole request
+	r.from = bufio.NewReader(io.MultiReader(bytes.NewReader(ahead), r.from))
 	if end, _ := r.from.ReadByte(); end != '\n' || r.Request.Manifest == nil {
 		return nil, errors.New("the deploy has not arrived whole; try again")
 	}
