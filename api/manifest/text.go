@@ -1,5 +1,5 @@
-// This file turns a manifest into its JSON and back. The entries of a large one take 30 MB, of which
-// package json would make several copies on a machine that may have 512 MB.
+// This file turns a manifest into its JSON and back. The entries of a large one take 30 MB, of
+// which package json would make several copies on a machine that may have 512 MB.
 
 package manifest
 

@@ -34,7 +34,7 @@ type decodedText struct {
 
 func sumOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 
-// decode returns a checked manifest, which the caller may change.
+// decode returns a checked manifest, which the caller must not change.
 func (d *Decoded) decode(text []byte) (*manifest.Manifest, error) {
 	if d == nil {
 		return manifest.Decode(text)
@@ -53,7 +53,7 @@ func (d *Decoded) decode(text []byte) (*manifest.Manifest, error) {
 		}
 		d.last[0], d.last[1] = decodedText{sum, m}, d.last[0]
 	}
-	return clone(*d.last[0].m), nil
+	return d.last[0].m, nil
 }
 
 // Forget gives the memory back to the machine at once. An Install in another process may need it.
@@ -70,8 +70,12 @@ func (d *Decoded) Forget() {
 	}
 }
 
-// clone copies each of a manifest's lists.
-func clone(m manifest.Manifest) *manifest.Manifest {
+// own returns a decoded manifest, or nil, for a caller that may change it.
+func (d *Decoded) own(shared *manifest.Manifest) *manifest.Manifest {
+	if d == nil || shared == nil {
+		return shared
+	}
+	m := *shared
 	for _, field := range reflect.ValueOf(&m).Elem().Fields() {
 		if field.Kind() == reflect.Slice {
 			field.Set(reflect.AppendSlice(reflect.Zero(field.Type()), field))
@@ -83,7 +87,7 @@ func clone(m manifest.Manifest) *manifest.Manifest {
 // Manifest returns the manifest with a sum.
 func (s Store) Manifest(sum string) (*manifest.Manifest, error) {
 	m, _, err := s.manifestWithText(sum)
-	return m, err
+	return s.Decoded.own(m), err
 }
 
 func (s Store) manifestWithText(sum string) (*manifest.Manifest, []byte, error) {

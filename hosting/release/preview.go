@@ -41,6 +41,7 @@ func (t *Tree) Preview(target *manifest.Manifest) (*Preview, error) {
 	if err != nil {
 		return nil, err
 	}
+	known.texts = nil // only an Install needs them
 	p, err := t.newPlan(known, target.Sum(), target)
 	if err == nil {
 		err = p.decideAll()
@@ -90,5 +91,5 @@ func (t *Tree) Conflicts(target *manifest.Manifest) ([]string, error) {
 // from a release's record, since the application can write any manifest there.
 func (t *Tree) Manifest(sum string) *manifest.Manifest {
 	known, _ := t.readState() // then it has none
-	return known.releases[sum]
+	return t.Store.Decoded.own(known.releases[sum])
 }
