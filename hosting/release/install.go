@@ -40,7 +40,10 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	}
 	defer t.Dir.RemoveAll(stagingDir) // else the next Install does
 	var n *notes
-	p, known, err := t.plan(sum, func() { n = t.takePrepared(sum) })
+	p, known, err := t.compareWith(sum, func() { n = t.takePrepared(sum) })
+	if err == nil {
+		err = p.decideAll()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -71,14 +74,6 @@ func (t *Tree) stageNow(ctx context.Context, p *plan) (*notes, error) {
 	}
 	n := notesOf(p.puts)
 	return n, t.stage(ctx, stagingDir, n, p.puts, nil)
-}
-
-func (t *Tree) plan(sum string, beside func()) (*plan, state, error) {
-	p, known, err := t.compareWith(sum, beside)
-	if err != nil {
-		return nil, known, err
-	}
-	return p, known, p.decideAll()
 }
 
 // compareWith also runs beside, while it reads the two lists that take most of a small Install.

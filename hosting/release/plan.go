@@ -99,6 +99,7 @@ func (p *plan) decideAll() error {
 			return err
 		}
 	}
+	p.seen.clear()
 	return nil
 }
 

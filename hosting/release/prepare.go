@@ -51,8 +51,12 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 	if installed, err := Installed(t.Dir); err != nil || installed == sum {
 		return err
 	}
-	p, _, err := t.plan(sum, nil)
-	if err != nil || !p.isMuch(p.touched()) {
+	p, _, err := t.compareWith(sum, nil)
+	if err != nil {
+		return err
+	}
+	p.text = nil // only an Install needs it
+	if err := p.decideAll(); err != nil || !p.isMuch(p.touched()) {
 		return err
 	}
 	err = t.Dir.Mkdir(nextDir, 0o700) // not earlier: the application may clean its tree meanwhile

@@ -51,3 +51,9 @@ func (b *byPath[V]) take(name string) (v V, found bool) {
 	delete(b.values, name)
 	return v, found
 }
+
+func (b *byPath[V]) clear() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.values = nil
+}
