@@ -103,8 +103,8 @@ func (ls *leaderServices) withCopies(ctx context.Context, all []api.ServiceStatu
 		_ = wait.For(ctx, board.Filling()) // it never ends
 		asked := time.Now()
 		wanted, err := definitions.Wanted(ctx, app)
-		if err != nil { // its runners tell of that
-			continue
+		if err != nil { // the board keeps what it knows; without the entry, a pause would count as complete
+			asked = time.Time{}
 		}
 		one := statusOfCopies(spec.AppDir(app), board.Describe(app, wanted, asked, ls.name))
 		all = slices.DeleteFunc(all, func(s api.ServiceStatus) bool {

@@ -5,10 +5,12 @@ package agent
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/honeyant/honeyant/api/registry"
@@ -23,6 +25,34 @@ func bootPrefix() string { return fmt.Sprintf("%.8s-", proc.BootID()) }
 func LocalRelease(nodeDir string, r spec.Release) release.Unpacked {
 	name := fmt.Sprint(bootPrefix(), r.Number, "-", r.Files)
 	return release.Unpacked{Dir: filepath.Join(spec.CopiesDir(nodeDir), r.App, name), Files: r.Files}
+}
+
+// Local is a release on this machine's disk. Files has a suffix while it is being unpacked.
+type Local struct {
+	release.Unpacked
+	Number int
+}
+
+// LocalReleases lists those of this boot, the oldest first.
+func LocalReleases(nodeDir, app string) (all []Local) {
+	dir := filepath.Join(spec.CopiesDir(nodeDir), app)
+	entries, _ := os.ReadDir(dir) // then there are none
+	for _, e := range entries {
+		l := Local{Unpacked: release.Unpacked{Dir: filepath.Join(dir, e.Name())}}
+		if _, err := fmt.Sscanf(e.Name(), bootPrefix()+"%d-%s", &l.Number, &l.Files); err == nil {
+			all = append(all, l)
+		}
+	}
+	slices.SortFunc(all, func(a, b Local) int { return a.Number - b.Number })
+	return all
+}
+
+// Discard takes a directory's name away at once, so that nobody finds half of a release. The
+// function that it returns deletes the files. What that leaves goes with the next release.
+func Discard(dir string) (remove func()) {
+	waste := filepath.Join(filepath.Dir(dir), "."+rand.Text())
+	_ = os.Rename(dir, waste) // then it stays whole
+	return func() { _ = os.RemoveAll(waste) }
 }
 
 // InstallCopy unpacks a release on this machine. If that is the live one, it also installs it in
@@ -42,15 +72,16 @@ func Unpack(ctx context.Context, colony registry.Client, tree *release.Tree, nod
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	var base release.Unpacked
-	entries, _ := os.ReadDir(dir) // then all is copied
+	entries, _ := os.ReadDir(dir) // then they stay until the next release
 	for _, e := range entries {
-		name := e.Name()
-		switch {
-		case !strings.HasPrefix(name, bootPrefix()):
-			_ = os.RemoveAll(filepath.Join(dir, name)) // else the runner does
-		case !strings.Contains(name, "."): // it is whole
-			base = release.Unpacked{Dir: filepath.Join(dir, name), Files: name[strings.LastIndex(name, "-")+1:]}
+		if !strings.HasPrefix(e.Name(), bootPrefix()) {
+			_ = os.RemoveAll(filepath.Join(dir, e.Name())) // as above
+		}
+	}
+	var base release.Unpacked
+	for _, earlier := range LocalReleases(nodeDir, r.App) {
+		if !strings.Contains(earlier.Files, ".") { // it is whole
+			base = earlier.Unpacked
 		}
 	}
 	return tree.Unpack(ctx, local, base, record.Time)
@@ -66,7 +97,7 @@ func SweepCopies(ctx context.Context, colony registry.Client, nodeDir string) {
 			var def spec.Service
 			_ = json.Unmarshal(stored.Value, &def) // an absent one has no copies
 			if err == nil && def.Release.Copies == 0 {
-				_ = os.RemoveAll(filepath.Join(spec.CopiesDir(nodeDir), e.Name())) // else the next daemon does
+				Discard(filepath.Join(spec.CopiesDir(nodeDir), e.Name()))()
 			}
 			return err == nil
 		})

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/honeyant/honeyant"
@@ -43,7 +44,8 @@ type Coordinator struct {
 	journal journal
 	turn    syncx.Turn
 	wake    chan struct{}
-	asked   sync.Map // the IDs of the pauses that somebody has asked for since the last round
+	led     atomic.Pointer[time.Time] // since when Run runs
+	asked   sync.Map                  // the IDs of the pauses that somebody has asked for since the last round
 }
 
 // NewCoordinator returns one that stores and watches changes while Run runs.

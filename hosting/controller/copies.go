@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
 )
@@ -53,7 +54,7 @@ func (h *evaluation) copies(s step, seen *serviceClocks) checkResult {
 		return h.parts(&c, h.trial.Worked && h.lostDatabase())
 	case h.trial.Worked && h.lostDatabase():
 		return because(slow, "It waits for its database.", log)
-	case failed >= 0:
+	case failed >= 0 && starting < 0:
 		one := all[failed]
 		return because(broken, fmt.Sprintf("Its copy on %s has ended %d times in a row: %s.", one.Machine, one.Exits, strings.TrimSuffix(one.Failure, ".")), log)
 	case starting >= 0 && def.Port != 0:
@@ -70,5 +71,15 @@ func (h *evaluation) copies(s step, seen *serviceClocks) checkResult {
 // keepsVisitors reports whether the release before serves them, so that none waits for the verdict.
 // The trial can then insist on each gateway, and on an answer.
 func (h *evaluation) keepsVisitors() bool {
-	return h.trial.Unvisited && h.trial.Beside != (spec.Release{})
+	closesGate := func(s step) bool {
+		before, after := decode[spec.Site](s.Before), decode[spec.Site](s.After)
+		return s.isDeployed() && len(s.Before) > 0 && before.SumOfGuards() != after.SumOfGuards()
+	}
+	return h.trial.Unvisited && h.trial.Beside != (spec.Release{}) && !slices.ContainsFunc(h.trial.Steps, closesGate)
+}
+
+// mayHaveUnheardCopies reports whether a copy may still run by the permission of an earlier leader.
+func (h *evaluation) mayHaveUnheardCopies(paused step) bool {
+	def := decode[spec.Service](paused.Before)
+	return def.Release.InCopies() && time.Since(*h.led.Load()) < def.Timeout
 }

@@ -73,3 +73,17 @@ func TestVisitorsStayWithTheOldCopiesWhileAnyGatewayFindsAFault(t *testing.T) {
 		})
 	}
 }
+
+func TestANewLeaderWaitsForCopiesThatItHasNotHeard(t *testing.T) {
+	play(t, func(c *colony) {
+		r := shopCopies(1, "works")
+		r.Services[0].Timeout = failover.DefaultTimeout
+		c.works(r)
+		c.locked(c.elect)
+		c.takes(failover.DefaultTimeout, 2*failover.DefaultTimeout, func() {
+			if err := c.client().Paused(c.Context(), []string{"/apps/shop"}, func() error { return nil }); err != nil {
+				c.Error(err)
+			}
+		})
+	})
+}

@@ -60,7 +60,7 @@ func (h *evaluation) holdPause(ctx context.Context) error {
 		err := spec.ServiceOwnerMethod.Call(ctx, h.Call, s.path(), &owner)
 		gone := errors.Is(err, honeyant.NotExist) || errors.Is(err, honeyant.NotDir)
 		switch {
-		case (err == nil || gone) && owner == 0 && len(h.now.service(s.path()).Standby) == 0:
+		case (err == nil || gone) && owner == 0 && len(h.now.service(s.path()).Standby) == 0 && !h.mayHaveUnheardCopies(s):
 		case c.age < stopPatience+2*decode[spec.Service](s.Before).StopTimeout:
 			return nil
 		default:

@@ -109,6 +109,7 @@ func (c *clocks) count(h health) {
 
 // Run stores and watches the changes until ctx ends. It rests while none is open.
 func (k *Coordinator) Run(ctx context.Context) {
+	k.led.Store(new(time.Now()))
 	seen := map[string]*clocks{}
 	for woken := time.Now(); ; {
 		var again <-chan time.Time

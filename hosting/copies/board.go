@@ -49,7 +49,8 @@ type Report struct {
 type Order struct {
 	failover.Order
 	Served spec.Release `json:"served,omitzero"`
-	// Needed has the releases for which each machine is to keep a runner.
+	// Needed has the releases for which each machine is to keep a runner. It is nil if the board
+	// does not know.
 	Needed []spec.Release `json:"needed,omitempty"`
 }
 
@@ -112,7 +113,6 @@ func (b *Board) Report(r Report, w Wanted, asked time.Time) Order {
 		if r.Running {
 			o.Verb = failover.Keep
 		}
-		o.Needed = []spec.Release{r.Release}
 		return o
 	}
 	a.chooseServed()
@@ -137,6 +137,9 @@ func (b *Board) define(name string, w Wanted, asked time.Time) *app {
 		a.Wanted, a.asked = w, asked
 	}
 	maps.DeleteFunc(a.copies, func(_ place, e *entry) bool { return e.isDead() })
+	if a.copies[place{a.yields, a.Live}] == nil { // another machine must make room
+		a.yields = 0
+	}
 	return a
 }
 

@@ -99,7 +99,7 @@ func (c *colony) step(at place, r *runner) {
 	for _, needed := range o.Needed {
 		c.keep(at.node, needed)
 	}
-	if !r.Running && !slices.Contains(o.Needed, at.release) && at.release != c.wanted.Live {
+	if !r.Running && (o.Needed != nil || c.wanted == (Wanted{})) && !slices.Contains(o.Needed, at.release) && at.release != c.wanted.Live {
 		r.Gone = true
 		c.board.Report(r.Report, c.wanted, time.Now())
 		delete(c.runners, at)
@@ -216,7 +216,19 @@ func TestMachinesWithoutMemoryForTwoTakeTurns(t *testing.T) {
 	})
 }
 
-func TestALoneCopyWithoutMemoryForTwoMovesOrElseStopsFirst(t *testing.T) {
+func TestAnotherMachineMakesRoomIfTheFirstOneDies(t *testing.T) {
+	play(t, func(c *colony) {
+		c.memory = map[honeyant.NodeID]int64{1: 150, 2: 150, 3: 150}
+		c.deploy(release(1, 3))
+		c.run(5 * time.Second)
+		c.try(release(2, 3))
+		c.run(10 * time.Second)
+		c.away = 1
+		c.after(time.Minute, "n2:1 cramped, n2:2 ready, n3:1 serving, n3:2 cramped")
+	})
+}
+
+func TestALoneCopyWithoutMemoryForTwoMoves(t *testing.T) {
 	play(t, func(c *colony) {
 		c.memory = map[honeyant.NodeID]int64{1: 150, 2: 150, 3: 150}
 		c.deploy(release(1, 1))

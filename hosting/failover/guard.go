@@ -92,7 +92,8 @@ type Guard struct {
 }
 
 // StartGuard runs the command until the given time, unless Extend is called. The guard and the
-// command inherit lock. The caller must have no other children: if the guard dies, all are killed.
+// command inherit lock. If the guard dies, all of the caller's children are killed, except
+// its other guards.
 func StartGuard(s GuardSpec, lock *Lock, until time.Time) (*Guard, error) {
 	permitted, err := newPermission(until)
 	if err != nil {
@@ -129,6 +130,7 @@ func startGuard(s GuardSpec, lock *Lock, permitted permission) (*Guard, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, ours.Close())
 	}
+	guards.Store(cmd.Process.Pid, true)
 	p := &Guard{Pid: cmd.Process.Pid, orders: gob.NewEncoder(ours), permission: permitted, started: make(chan struct{}), ended: make(chan Outcome, 1)}
 	p.send(s)
 	go func() {
@@ -138,7 +140,9 @@ func startGuard(s GuardSpec, lock *Lock, permitted permission) (*Guard, error) {
 		for from := gob.NewDecoder(ours); from.Decode(&n) == nil && !n.Ended; {
 			close(p.started)
 		}
-		if err := cmd.Wait(); !n.Ended {
+		err := cmd.Wait()
+		guards.Delete(cmd.Process.Pid)
+		if !n.Ended {
 			n.Outcome = Outcome{Error: fmt.Sprint("the guard process has died: ", err), Stuck: !finish(s)}
 		}
 		_ = lock.mark(false) // at worst, Down runs once more

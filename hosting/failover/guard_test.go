@@ -228,3 +228,23 @@ func TestTheGuardWaitsForOrdersInNoThread(t *testing.T) {
 	p.Kill()
 	ended(t, p, killed, bothHooks, all...)
 }
+
+func TestTheDeathOfOneGuardSparesAnother(t *testing.T) {
+	other := start(t, shell("sleep 600"))
+	<-other.Started()
+	dying := start(t, shell(family))
+	until(t, "the family", func() bool { return read("pids") != "" })
+	check(t, syscall.Kill(dying.Pid, syscall.SIGKILL))
+	if out := <-dying.Ended(); out.Stuck || out.Error == "" {
+		t.Errorf("the outcome is %+v", out)
+	}
+	for pid := range strings.FieldsSeq(read("pids")) {
+		if _, err := os.Stat("/proc/" + pid); err == nil {
+			t.Errorf("the process %s is left", pid)
+		}
+	}
+	other.Stop()
+	if out := <-other.Ended(); out.Error != "" || out.Code != 128+int(syscall.SIGTERM) {
+		t.Errorf("the other command has ended with %+v", out)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"sync"
 	"syscall"
 	"time"
 
@@ -24,6 +25,9 @@ const (
 	downAfter     = 200 * time.Millisecond
 	deathDeadline = 2 * time.Minute
 )
+
+// guards has the process IDs of those that this process runs. A runner of copies has several.
+var guards sync.Map
 
 func adoptOrphans() error {
 	return os.NewSyscallError("prctl", unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0))
@@ -83,7 +87,15 @@ func reap(pid int) (code int, ended bool) {
 	}
 }
 
+// childless does not count other guards, and what runs below them.
 func childless() bool {
+	var hasGuards bool
+	for range guards.Range {
+		hasGuards = true
+	}
+	if hasGuards {
+		return len(descendants()) == 0
+	}
 	_, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
 	return err == syscall.ECHILD
 }
@@ -119,7 +131,8 @@ func descendants() []process {
 	for _, pid := range pids {
 		status := proc.Of(pid).Status() // Stat would wait for an execve on a cut-off mount
 		parent := int(status.Number("PPid", 10))
-		if group, err := syscall.Getpgid(pid); err == nil {
+		_, isGuard := guards.Load(pid)
+		if group, err := syscall.Getpgid(pid); err == nil && !isGuard {
 			children[parent] = append(children[parent], process{pid, parent, group, status.Number("SigIgn", 16)})
 		}
 	}

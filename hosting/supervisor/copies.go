@@ -8,13 +8,9 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
@@ -37,10 +33,12 @@ type Copies struct {
 	standby Standby // reads the definition, and sends the reports
 	wake    chan struct{}
 	live    atomic.Pointer[liveDefinition]
+	stale   atomic.Bool                    // an install has ended, so earlier files may be waste
 	needed  atomic.Pointer[[]spec.Release] // by the last order
 
 	// Only Run uses these.
 	copies  map[spec.Release]*appCopy
+	newest  int // the highest number that has had a runner
 	working sync.WaitGroup
 }
 
@@ -113,6 +111,9 @@ func (k *Copies) follow(ctx context.Context, stop func(error)) {
 }
 
 func (k *Copies) hear(o copies.Order) {
+	if o.Needed == nil { // a new board does not know yet
+		return
+	}
 	if before := k.needed.Swap(&o.Needed); !slices.Equal(*before, o.Needed) {
 		wait.Wake(k.wake)
 	}
@@ -132,42 +133,10 @@ func (k *Copies) keep(ctx context.Context, live *liveDefinition) {
 	for _, release := range wanted {
 		if k.copies[release] == nil && release.App == live.Release.App && release.Check() == nil {
 			k.copies[release] = k.begin(ctx, release)
+			k.newest = max(k.newest, release.Number)
 		}
 	}
-	if hasEnded {
+	if k.stale.Swap(false) || hasEnded {
 		k.pruneFiles()
-	}
-}
-
-// pruneFiles deletes the releases on the local disk that no copy needs.
-func (k *Copies) pruneFiles() {
-	var kept []string
-	for release := range k.copies {
-		kept = append(kept, agent.LocalRelease(k.NodeDir, release).Dir)
-	}
-	dir := filepath.Dir(kept[0])
-	entries, _ := os.ReadDir(dir) // then there is nothing to delete
-	for _, e := range entries {
-		name := filepath.Join(dir, e.Name())
-		if !slices.ContainsFunc(kept, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
-			k.working.Go(func() { _ = os.RemoveAll(name) }) // else the next release does
-		}
-	}
-}
-
-// dropFiles keeps the files through a migration, after which most are needed again. A signal
-// may come before the news of a removal, so the definition decides then.
-func (k *Copies) dropFiles(ctx context.Context, signalled bool) {
-	const deadline = 2 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, deadline)
-	defer cancel()
-	live, colony := k.live.Load().Release, registry.Client{Call: k.Call}
-	if signalled {
-		if all, err := spec.ListLiveApps(ctx, colony); err != nil || all[live.App].Release.InCopies() {
-			return
-		}
-	}
-	if migrates, err := spec.IsMigrating(ctx, colony, live.App); err == nil && !migrates {
-		_ = os.RemoveAll(filepath.Dir(agent.LocalRelease(k.NodeDir, live).Dir)) // else the next daemon does
 	}
 }

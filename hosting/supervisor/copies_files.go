@@ -5,9 +5,12 @@ package supervisor
 import (
 	"context"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/failover"
@@ -34,6 +37,7 @@ func (c *appCopy) install(ctx context.Context) {
 		if err == nil {
 			kept, err = children.InstallCopy(ctx, c.Release, c.keeper.live.Load().UID)
 		}
+		c.keeper.stale.Store(true) // also after a failure, since the disk may be full
 		if err == nil {
 			for name := range strings.Lines(kept) {
 				c.Say(strings.TrimSpace(name) + " stays in the colony as the application has written it")
@@ -69,5 +73,35 @@ func (c *appCopy) awaitNoOwner(ctx context.Context) error {
 		if err := wait.For(ctx, ownerPace+time.Since(began)/20); err != nil {
 			return err
 		}
+	}
+}
+
+// pruneFiles spares the releases to come, since a live migration may run from one.
+func (k *Copies) pruneFiles() {
+	var kept []int
+	for release := range k.copies {
+		kept = append(kept, release.Number)
+	}
+	for _, local := range agent.LocalReleases(k.NodeDir, k.live.Load().Release.App) {
+		if local.Number <= k.newest && !slices.Contains(kept, local.Number) {
+			k.working.Go(agent.Discard(local.Dir))
+		}
+	}
+}
+
+// dropFiles keeps the files through a migration, after which most are needed again. A signal
+// may come before the news of a removal, so the definition decides then.
+func (k *Copies) dropFiles(ctx context.Context, signalled bool) {
+	const deadline = 2 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, deadline)
+	defer cancel()
+	live, colony := k.live.Load().Release, registry.Client{Call: k.Call}
+	if signalled {
+		if all, err := spec.ListLiveApps(ctx, colony); err != nil || all[live.App].Release.InCopies() {
+			return
+		}
+	}
+	if migrates, err := spec.IsMigrating(ctx, colony, live.App); err == nil && !migrates {
+		agent.Discard(filepath.Join(spec.CopiesDir(k.NodeDir), live.App))()
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/honeyant/honeyant/api/registry"
@@ -116,9 +117,12 @@ func (c *appCopy) watch(ctx context.Context) {
 		all := c.processes(ctx)
 		c.used.Store(memory.read(ticksOf(all)))
 		c.free.Store(freeMemory())
-		if view := c.view.Load(); view != nil && len(all) > 0 && c.client.Answers() && c.client.Health != nil && !view.Holds(all[0]) {
+		if view := c.view.Load(); view != nil && len(all) > 0 && hasLeftRoot(all[0]) && !view.Holds(all[0]) {
 			c.Say("restarting the command: one of its directories was moved or replaced")
 			c.stop()
 		}
 	}
 }
+
+// hasLeftRoot tells the program from its launch, which enters the view first.
+func hasLeftRoot(pid int) bool { return !strings.HasPrefix(proc.Of(pid).Status().Text("Uid"), "0\t") }
