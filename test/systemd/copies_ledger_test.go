@@ -184,11 +184,13 @@ func (a *ledgerApp) audit() {
 	a.w.logf("%s has confirmed %d writes", a.name, len(confirmed))
 }
 
-// killCopy ends the program's processes on one machine.
+// killCopy returns when the processes are gone. Until then, their port takes connections.
 func (a *ledgerApp) killCopy(place int) {
 	a.w.t.Helper()
 	a.w.logf("the copy of %s on box%d is killed", a.name, place+1)
-	a.w.machines[place].mustType("all=$(pgrep -f '[c]opy-of-" + a.name + "'); kill -KILL $all || true") // some end by themselves
+	a.w.machines[place].mustType(`all=$(pgrep -f '[c]opy-of-` + a.name + `')
+		kill -KILL $all || true # some end by themselves
+		for one in $all; do while [ -e /proc/$one ]; do sleep 0.01; done; done`)
 }
 
 // awaitCopies waits until so many copies serve the live release, and no other release runs.
