@@ -51,7 +51,7 @@ func serviceData(o *options) *cobra.Command {
 			switch {
 			case err != nil:
 			case moveIn:
-				err = s.MoveIn(ctx, paths, func() error { return o.leaveCopies(ctx, s.Release.App) })
+				err = s.MoveIn(ctx, paths, func() error { return leaveCopies(ctx, o, s.Release.App) })
 			case confirm:
 				err = s.Confirm(ctx)
 			case given("disposable"):
@@ -102,9 +102,9 @@ func (o *options) serviceWithData(ctx context.Context, typed string) (*superviso
 		Say: func(text string) { command.PrintText(os.Stderr, "", text) }}, err
 }
 
-func (o *options) leaveCopies(ctx context.Context, app string) error {
+func leaveCopies(ctx context.Context, o *options, app string) error {
 	return withApp(ctx, o, app, func(a *deploy.Application) error {
-		out, err := a.LeaveCopies(ctx)
+		out, err := deploy.LeaveCopies(ctx, a)
 		return checkRuns(out.Change, err)
 	})
 }

@@ -218,7 +218,7 @@ func (a *Application) Restart(ctx context.Context) (Outcome, error) {
 		return Outcome{}, err
 	}
 	if hasOutgrown {
-		return a.LeaveCopies(ctx)
+		return LeaveCopies(ctx, a)
 	}
 	named := a.Live.Release
 	named.Restarts++

@@ -57,14 +57,14 @@ func buildFirstImage(ctx context.Context, a *Application, next *spec.ReleaseReco
 		return nil
 	}
 	a.Say("Preparing its images...")
-	if err := serviceOf(a, next.Named()).BuildHere(ctx, func(line string) { a.Say("  " + line) }); err != nil {
+	if err := supervisor.BuildHere(ctx, serviceOf(a, next.Named()), func(line string) { a.Say("  " + line) }); err != nil {
 		return fmt.Errorf("nothing was started: %w", err)
 	}
 	return a.Builder.CheckWanted()
 }
 
-// hasOutgrownCopy precedes a restart. That of a copy makes a new container beside the old one, so it
-// is refused like a deploy while the old one has data.
+// hasOutgrownCopy precedes a restart. That of a copy makes a new container beside the old one, so
+// it is refused like a deploy while the old one has data.
 func hasOutgrownCopy(ctx context.Context, a *Application) (bool, error) {
 	if a.Current.Spec.Kind != spec.ComposeApp || !a.Live.Release.InCopies() {
 		return false, nil
@@ -72,12 +72,12 @@ func hasOutgrownCopy(ctx context.Context, a *Application) (bool, error) {
 	if err := checkContainers(ctx, a, a.Current); err != nil || !a.Current.DefaultCopy {
 		return false, err
 	}
-	isStateless, err := serviceOf(a, a.Live.Release).IsStateless(ctx)
+	isStateless, err := supervisor.IsStateless(ctx, serviceOf(a, a.Live.Release))
 	return !isStateless && err == nil, err
 }
 
 // LeaveCopies makes the live release again without copies, for containers that keep data.
-func (a *Application) LeaveCopies(ctx context.Context) (Outcome, error) {
+func LeaveCopies(ctx context.Context, a *Application) (Outcome, error) {
 	if err := a.needLive(); err != nil {
 		return Outcome{}, err
 	}

@@ -26,10 +26,10 @@ const turnPace = 250 * time.Millisecond
 const building, storing, givingVolumes = "build", "images", "volumes"
 
 // ownProject is project without the containers of another release's copy.
-func (s *Service) ownProject() compose.Project { return s.project().OfCopy(s.Release) }
+func ownProject(s *Service) compose.Project { return s.project().OfCopy(s.Release) }
 
 // inTurn does a task while no other copy does. A machine that dies loses its turn.
-func (s *Service) inTurn(ctx context.Context, task string, do func() error) error {
+func inTurn(ctx context.Context, s *Service, task string, do func() error) error {
 	if !s.Release.InCopies() {
 		return do()
 	}
@@ -49,7 +49,7 @@ func (s *Service) inTurn(ctx context.Context, task string, do func() error) erro
 }
 
 // forgetCopy removes the files that no later release would replace. Some have secrets.
-func (s *Service) forgetCopy() {
+func forgetCopy(s *Service) {
 	if !s.Release.InCopies() || s.line() == nil {
 		return
 	}
@@ -60,7 +60,7 @@ func (s *Service) forgetCopy() {
 
 // checkMovedOut fails the release that was to take a copy's data into a volume, if that has failed.
 // The copy then goes on with its container.
-func (s *Service) checkMovedOut(r *spec.DataRecord) error {
+func checkMovedOut(s *Service, r *spec.DataRecord) error {
 	if r.Failure != "" && r.Started.InCopies() && !s.Release.InCopies() && len(r.InLayers()) > 0 {
 		return errors.New(r.Failure)
 	}
@@ -68,7 +68,7 @@ func (s *Service) checkMovedOut(r *spec.DataRecord) error {
 }
 
 // bars is DataRecord.Bars. Any copy may go on with the data in its own container.
-func (s *Service) bars(r *spec.DataRecord) (spec.DataMachine, bool) {
+func bars(s *Service, r *spec.DataRecord) (spec.DataMachine, bool) {
 	if !s.Release.InCopies() || r.Move {
 		return r.Bars(s.Self)
 	}
@@ -78,7 +78,7 @@ func (s *Service) bars(r *spec.DataRecord) (spec.DataMachine, bool) {
 
 // becomeLast makes this the machine that builds a lost image again. A copy leaves that to one with
 // a later release's image or with data in its container.
-func (s *Service) becomeLast(r *spec.DataRecord, of spec.Release) {
+func becomeLast(s *Service, r *spec.DataRecord, of spec.Release) {
 	isLater := func(u spec.ImageUse) bool { return u.Number > of.Number }
 	if !s.Release.InCopies() || !slices.ContainsFunc(r.Uses, isLater) && len(r.Local) == 0 {
 		r.Last = s.Self
@@ -91,7 +91,7 @@ func (w *workshop) buildOnce(ctx context.Context, config *compose.Config) error 
 	if !w.release.InCopies() || isBuilt() {
 		return nil
 	}
-	return w.inTurn(ctx, building, func() (err error) {
+	return inTurn(ctx, w.Service, building, func() (err error) {
 		w.record, err = w.Load(ctx)
 		if err != nil || isBuilt() {
 			return err
@@ -105,7 +105,7 @@ func (w *workshop) buildOnce(ctx context.Context, config *compose.Config) error 
 }
 
 // awaitStored is fetch for a copy, which may start before the builder has stored the image.
-func (s *Service) awaitStored(ctx context.Context, key string, pin spec.PinnedImage) error {
+func awaitStored(ctx context.Context, s *Service, key string, pin spec.PinnedImage) error {
 	ctx, cancel := context.WithTimeout(ctx, imageDeadline)
 	defer cancel()
 	for {
@@ -122,7 +122,7 @@ func (s *Service) awaitStored(ctx context.Context, key string, pin spec.PinnedIm
 }
 
 // answeringCopies returns the IDs of the machines with such a copy.
-func (s *Service) answeringCopies(ctx context.Context) (nodes []string, _ error) {
+func answeringCopies(ctx context.Context, s *Service) (nodes []string, _ error) {
 	var all []api.ServiceStatus
 	err := api.ServiceListMethod.Query(ctx, s.call, &all)
 	for _, status := range all {
@@ -140,24 +140,24 @@ func (s *Service) answeringCopies(ctx context.Context) (nodes []string, _ error)
 
 // removeRetired removes the containers that other releases have left. A guard has kept them for
 // their data, or a power cut has ended them. Those data are copied aside first.
-func (s *Service) removeRetired(ctx context.Context, r *spec.DataRecord) error {
+func removeRetired(ctx context.Context, s *Service, r *spec.DataRecord) error {
 	if !s.isApp() {
 		return nil
 	}
 	retired, err := s.protect(s.project(), r).Retired(ctx, s.Release)
 	for _, p := range retired {
-		err = errors.Join(err, s.retire(ctx, p))
+		err = errors.Join(err, retire(ctx, s, p))
 	}
 	return err
 }
 
-func (s *Service) retire(ctx context.Context, p compose.Project) error {
+func retire(ctx context.Context, s *Service, p compose.Project) error {
 	root, err := os.OpenRoot(s.Dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	if err := s.keepLayersOf(ctx, root, p); err != nil {
+	if err := keepLayersOf(ctx, s, root, p); err != nil {
 		return err
 	}
 	return p.Remove()

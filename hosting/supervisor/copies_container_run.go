@@ -1,5 +1,5 @@
-// This file runs a container as a copy. Each copy has the DataWatch of any other project, which gets
-// its image, starts it, watches its health and its layer, and prepares the next release.
+// This file runs a container as a copy. Each copy has the DataWatch of any other project, which
+// gets its image, starts it, watches its health and its layer, and prepares the next release.
 
 package supervisor
 
@@ -98,5 +98,5 @@ func (k *containerCopy) processes(ctx context.Context) []int {
 	if k == nil {
 		return nil
 	}
-	return proc.WithDescendants(k.data.ownProject().Processes(ctx)...)
+	return proc.WithDescendants(ownProject(&k.data.Service).Processes(ctx)...)
 }

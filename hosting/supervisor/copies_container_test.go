@@ -23,8 +23,8 @@ func TestACopyStartsOnlyWhereItsDatabaseIs(t *testing.T) {
 
 func TestAFailedMoveLeavesACopyItsContainer(t *testing.T) {
 	r := &spec.DataRecord{Started: secondInCopies, Failure: "nothing was moved", Local: []spec.DataItem{{Container: "web", Path: "/db"}}}
-	refused(t, (&Service{Release: spec.Release{App: "shop", Number: 3}}).checkMovedOut(r), "nothing was moved")
-	check(t, (&Service{Release: secondInCopies}).checkMovedOut(r))
+	refused(t, checkMovedOut(&Service{Release: spec.Release{App: "shop", Number: 3}}, r), "nothing was moved")
+	check(t, checkMovedOut(&Service{Release: secondInCopies}, r))
 }
 
 func TestOnlyOneCopyBuildsAnImage(t *testing.T) {
@@ -53,9 +53,9 @@ func TestCopiesTakeTurns(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	nothing := func() error { return nil }
-	check(t, s.inTurn(t.Context(), storing, func() error {
-		refused(t, s.inTurn(ctx, storing, nothing), "the other copies")
-		return s.inTurn(t.Context(), givingVolumes, nothing)
+	check(t, inTurn(t.Context(), s, storing, func() error {
+		refused(t, inTurn(ctx, s, storing, nothing), "the other copies")
+		return inTurn(t.Context(), s, givingVolumes, nothing)
 	}))
-	check(t, s.inTurn(t.Context(), storing, nothing))
+	check(t, inTurn(t.Context(), s, storing, nothing))
 }

@@ -146,7 +146,7 @@ func (c *appCopy) portFile(port int) string {
 func (c *appCopy) takePort(ctx context.Context) (*failover.Lock, int, error) {
 	first := rand.N(copyPorts)
 	if c.line() != nil {
-		if kept := c.ownProject().KeptPort(ctx); kept >= firstCopyPort {
+		if kept := ownProject(&c.Service).KeptPort(ctx); kept >= firstCopyPort {
 			first = kept - firstCopyPort
 		}
 	}

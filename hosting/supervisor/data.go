@@ -79,7 +79,7 @@ func (s *Service) owner(ctx context.Context) (o api.Ownership, err error) {
 	return o, err
 }
 
-func (s *Service) learnSelf(ctx context.Context) error {
+func learnSelf(ctx context.Context, s *Service) error {
 	var status api.Status
 	if err := api.StatusMethod.Query(ctx, s.call, &status); err != nil {
 		return err

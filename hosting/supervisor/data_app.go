@@ -36,11 +36,11 @@ func (s *Service) isApp() bool { return s.Release != spec.Release{} }
 
 // runFile names one of the service's files for Compose.
 func (s *Service) runFile(ending string) string {
-	return "/run/" + spec.Service{Path: s.Path}.Unit() + s.copySuffix() + ending
+	return "/run/" + spec.Service{Path: s.Path}.Unit() + copySuffix(s) + ending
 }
 
 // copySuffix keeps the files of two copies on one machine apart.
-func (s *Service) copySuffix() string {
+func copySuffix(s *Service) string {
 	return strings.TrimPrefix(compose.NameOf(s.Release), source.ComposeName(s.Release.App))
 }
 
@@ -104,7 +104,7 @@ func readRelease(ctx context.Context, s *Service, app compose.App, reader string
 	if err != nil {
 		return p, err
 	}
-	root := fmt.Sprintf("/run/honeyant-release-%s.%s", s.Release.App+s.copySuffix(), reader)
+	root := fmt.Sprintf("/run/honeyant-release-%s.%s", s.Release.App+copySuffix(s), reader)
 	defer os.RemoveAll(root) // else the next one does
 	if err := outline(s, root, p.files); err != nil {
 		return p, err
@@ -160,7 +160,7 @@ func (l *launch) readProject(ctx context.Context) (*compose.Line, *compose.Confi
 	if err != nil {
 		return nil, nil, err
 	}
-	app.Logs, err = l.ownProject().Logs(ctx)
+	app.Logs, err = ownProject(&l.Service).Logs(ctx)
 	if err == nil && l.Release.InCopies() {
 		app.Copy, app.CopyPort = l.Release, l.Port
 		err = compose.ProvideNetwork(ctx, app.Name)

@@ -1,5 +1,5 @@
-// This file builds the image of a lone Dockerfile in the deploy's own process, while no machine runs
-// the application. Only the image tells whether the release may run in copies.
+// This file builds the image of a lone Dockerfile in the deploy's own process, while no machine
+// runs the application. Only the image tells whether the release may run in copies.
 
 package supervisor
 
@@ -14,13 +14,13 @@ import (
 
 // BuildHere is PrepareImages for the Service's Release. It leaves the work to the start if this
 // machine could not run the image. output gets the lines of the build.
-func (s *Service) BuildHere(ctx context.Context, output func(line string)) error {
+func BuildHere(ctx context.Context, s *Service, output func(line string)) error {
 	allowed, _ := spec.LoadAllowedRoles(s.NodeDir) // then it allows nothing
 	if !allowed.Services || compose.Ping(ctx) != nil || compose.CheckProgram(ctx) != nil {
 		return nil
 	}
 	s.Command = source.ComposeCommand(s.Release.App)
-	if err := s.learnSelf(ctx); err != nil {
+	if err := learnSelf(ctx, s); err != nil {
 		return err
 	}
 	r, err := s.Load(ctx)
@@ -58,7 +58,7 @@ func (w *workshop) storeForOthers(ctx context.Context) error {
 
 // IsStateless reports whether the Service's Release is known to have no volume, and no other data
 // that a new container would lack.
-func (s *Service) IsStateless(ctx context.Context) (bool, error) {
+func IsStateless(ctx context.Context, s *Service) (bool, error) {
 	r, err := s.Load(ctx)
 	if err != nil {
 		return false, err

@@ -41,7 +41,7 @@ func newWorkshop(s *Service, named spec.Release, r *spec.DataRecord) *workshop {
 }
 
 func (w *workshop) copyDir() string {
-	return filepath.Join(w.NodeDir, "builds", w.release.App+w.copySuffix())
+	return filepath.Join(w.NodeDir, "builds", w.release.App+copySuffix(w.Service))
 }
 
 func (w *workshop) close() {
@@ -164,7 +164,7 @@ func (w *workshop) pin(ctx context.Context, config *compose.Config) error {
 // noteBuilt records the images before their release starts.
 func (w *workshop) noteBuilt(r *spec.DataRecord) {
 	r.NoteUse(w.use, w.pins)
-	w.becomeLast(r, w.release)
+	becomeLast(w.Service, r, w.release)
 }
 
 // isLost reports whether a built image is neither here nor in the colony. It is false in doubt.
@@ -248,7 +248,7 @@ func (w *workshop) requirePinned(ctx context.Context, key, tag string, pin spec.
 	if image != nil || err != nil {
 		return image, err
 	}
-	if err := w.awaitStored(ctx, key, pin); err != nil {
+	if err := awaitStored(ctx, w.Service, key, pin); err != nil {
 		return nil, err
 	}
 	image, err = w.findPinned(ctx, key, tag, pin)

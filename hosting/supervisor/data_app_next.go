@@ -39,7 +39,7 @@ func PrepareFiles(ctx context.Context, call func(ctx context.Context, method str
 }
 
 func askToPrepare(ctx context.Context, s *Service, wanted spec.Preparation) error {
-	isGone := s.followPreparer(ctx)
+	isGone := followPreparer(ctx, s)
 	if isGone == nil {
 		return nil
 	}
@@ -61,7 +61,7 @@ func askToPrepare(ctx context.Context, s *Service, wanted spec.Preparation) erro
 
 // followPreparer returns nil if no machine runs the service. Else the result reports whether the
 // machine that was to carry a request out has stopped running it.
-func (s *Service) followPreparer(ctx context.Context) func(*spec.Preparation) bool {
+func followPreparer(ctx context.Context, s *Service) func(*spec.Preparation) bool {
 	first, err := s.owner(ctx)
 	if err != nil || first.Silent {
 		return nil
@@ -72,11 +72,11 @@ func (s *Service) followPreparer(ctx context.Context) func(*spec.Preparation) bo
 			return err == nil && (now.Epoch != first.Epoch || now.Node != first.Node || now.Silent)
 		}
 	}
-	if nodes, _ := s.answeringCopies(ctx); len(nodes) == 0 { // then the start does the work
+	if nodes, _ := answeringCopies(ctx, s); len(nodes) == 0 { // then the start does the work
 		return nil
 	}
 	return func(p *spec.Preparation) bool {
-		nodes, err := s.answeringCopies(ctx)
+		nodes, err := answeringCopies(ctx, s)
 		return err == nil && p.Began && !slices.Contains(nodes, p.By)
 	}
 }

@@ -269,7 +269,7 @@ func (k *DataWatch) awaitImage(ctx context.Context, key string, pin spec.PinnedI
 		e.fetching = done
 		go func() { done <- k.fetch(ctx, key, pin) }()
 	}
-	runs, err := k.runsElsewhere(ctx)
+	runs, err := runsElsewhere(ctx, &k.Service)
 	runs = runs || (k.record.Load().Last.ID == "" || k.Release.InCopies()) && time.Since(e.enrolled) < gatherDeadline
 	if e.failure == nil || runs && errors.Is(e.failure, errNotSaved) {
 		v := lacking(fmt.Sprintf("the image %s is being fetched", key), waitStep)
@@ -283,9 +283,9 @@ func (k *DataWatch) awaitImage(ctx context.Context, key string, pin spec.PinnedI
 	return lacking(text, "Bring a machine back that has it. Or take any image of that name: "+k.step("--abandon", key)), err
 }
 
-func (s *Service) runsElsewhere(ctx context.Context) (bool, error) {
+func runsElsewhere(ctx context.Context, s *Service) (bool, error) {
 	if s.Release.InCopies() {
-		nodes, err := s.answeringCopies(ctx)
+		nodes, err := answeringCopies(ctx, s)
 		return len(nodes) > 0, err
 	}
 	o, err := s.owner(ctx)

@@ -17,7 +17,7 @@ import (
 const eagerPace, eagerSpan = time.Second, 30 * time.Second
 
 func (r *run) watchHealth(ctx context.Context) {
-	health := r.data.ownProject().Health(r.started)
+	health := ownProject(&r.data.Service).Health(r.started)
 	health.IgnoresChecks = r.known().InPlace
 	began := time.Now()
 	for pace := eagerPace; wait.For(ctx, pace) == nil; {

@@ -120,7 +120,7 @@ func (s imageStore) serve(ctx context.Context, r *spec.DataRecord) error {
 	if r.Last.ID != s.Self.ID && !slices.ContainsFunc(slices.Collect(maps.Values(r.Images)), isDue) {
 		return nil
 	}
-	return s.inTurn(ctx, storing, func() error {
+	return inTurn(ctx, s.Service, storing, func() error {
 		now, err := s.Load(ctx)
 		if err != nil {
 			return err

@@ -143,14 +143,14 @@ func become(user *syscall.Credential) error {
 
 // begin notes in the record that the service starts here, unless it must not.
 func (s *Service) begin(r *spec.DataRecord) error {
-	if other, barred := s.bars(r); barred {
+	if other, barred := bars(s, r); barred {
 		return fmt.Errorf("its data are on the disk of %s", other.Name)
 	}
 	lack, err := s.checkMoved(r)
 	if lack != nil {
 		return fmt.Errorf("%s. %s", lack.Text, lack.Do)
 	}
-	s.becomeLast(r, s.Release)
+	becomeLast(s, r, s.Release)
 	r.Version = s.Version
 	spec.IncludeWord(&r.Enrolled, s.Self.ID)
 	return err

@@ -78,7 +78,7 @@ func (r *run) watchLayers(ctx context.Context, w *layerWatch) {
 	if began.Before(w.due) && stamp == w.stamp && slices.Equal(w.ignored, record.Ignored) {
 		return
 	}
-	err := errors.Join(k.removeRetired(ctx, record), k.noteLayers(ctx))
+	err := errors.Join(removeRetired(ctx, &k.Service, record), k.noteLayers(ctx))
 	r.learn(func(f *facts) { f.unseen = err })
 	pause := min(layerThrift*time.Since(began), longestLayerPause)
 	switch {

@@ -45,7 +45,7 @@ func (l *launch) mayRenew(config *compose.Config) bool {
 
 // setAside copies the layers' data, unless the project is sure to start as it did last time.
 func (l *launch) setAside(ctx context.Context, root *os.Root, r *spec.DataRecord, form []byte, mayRenew bool) error {
-	if err := l.removeRetired(ctx, r); err != nil {
+	if err := removeRetired(ctx, &l.Service, r); err != nil {
 		return err
 	}
 	note := filepath.Join(l.NodeDir, projectsDir, spec.Service{Path: l.Path}.Unit())
@@ -53,7 +53,7 @@ func (l *launch) setAside(ctx context.Context, root *os.Root, r *spec.DataRecord
 	if bytes.Equal(last, form) && !mayRenew {
 		return nil
 	}
-	if err := l.keepLayersOf(ctx, root, l.protect(l.ownProject(), r)); err != nil {
+	if err := keepLayersOf(ctx, &l.Service, root, l.protect(ownProject(&l.Service), r)); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(note), 0o700); err != nil {
@@ -62,18 +62,18 @@ func (l *launch) setAside(ctx context.Context, root *os.Root, r *spec.DataRecord
 	return nodeconfig.WriteFile(note, form, 0o600)
 }
 
-func (s *Service) keepLayersOf(ctx context.Context, root *os.Root, p compose.Project) error {
+func keepLayersOf(ctx context.Context, s *Service, root *os.Root, p compose.Project) error {
 	ctx, cancel := context.WithTimeout(ctx, rescueDeadline)
 	defer cancel()
 	layers, err := p.Layers(ctx)
 	if err != nil || len(layers) == 0 {
 		return err
 	}
-	return s.keepLayers(ctx, root, layers)
+	return keepLayers(ctx, s, root, layers)
 }
 
 // keepLayers falls back to the machine's disk, so that a full colony stops no way back.
-func (s *Service) keepLayers(ctx context.Context, root *os.Root, layers []compose.Layer) error {
+func keepLayers(ctx context.Context, s *Service, root *os.Root, layers []compose.Layer) error {
 	const said = "its containers may be replaced, so a copy of their data outside the volumes is in "
 	mark := markOf(layers)
 	dir := replacedDir + "/containers-" + time.Now().UTC().Format("20060102-150405.000") + mark

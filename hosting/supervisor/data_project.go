@@ -38,7 +38,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 		r, err = l.rescue(ctx, r)
 	}
 	if err == nil {
-		err = l.checkMovedOut(r)
+		err = checkMovedOut(&l.Service, r)
 	}
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 	if len(stores) == 0 {
 		err = provide()
 	} else {
-		err = l.inTurn(ctx, givingVolumes, provide)
+		err = inTurn(ctx, &l.Service, givingVolumes, provide)
 	}
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (l *launch) prepareProject(ctx context.Context, root *os.Root) error {
 		}
 		l.Args = line.With(config, file)
 	}
-	if err := l.ownProject().Reuse(ctx, config); err != nil {
+	if err := ownProject(&l.Service).Reuse(ctx, config); err != nil {
 		l.Say("a container may lack its restart policy: " + err.Error())
 	}
 	if l.Release.Paused { // the container of a migration is removed, so its layer must not be watched

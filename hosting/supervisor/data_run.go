@@ -162,10 +162,10 @@ func (r *run) watch() {
 				}
 			}
 			if !out.Killed && out.Code == 0 && r.data.line() != nil {
-				out.Crash = r.data.ownProject().LastCrash(last, r.started)
+				out.Crash = ownProject(&r.data.Service).LastCrash(last, r.started)
 			}
 			stop()
-			r.data.forgetCopy()
+			forgetCopy(&r.data.Service)
 			r.close()
 			if failure := r.known().Failure; failure != "" && !out.Killed {
 				out.Error = failure

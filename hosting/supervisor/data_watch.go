@@ -81,7 +81,7 @@ func (k *DataWatch) open(ctx context.Context, def *spec.Service) (err error) {
 			return errNoUser
 		}
 	}
-	if err := k.learnSelf(ctx); err != nil {
+	if err := learnSelf(ctx, &k.Service); err != nil {
 		return err
 	}
 	if err := k.introduce(ctx); err != nil {
@@ -178,7 +178,7 @@ func (k *DataWatch) check(ctx context.Context) (v checkResult, err error) {
 		v, err = k.checkProject(ctx)
 	}
 	r := k.record.Load()
-	if other, barred := k.bars(r); barred {
+	if other, barred := bars(&k.Service, r); barred {
 		text := fmt.Sprintf("its data are on the disk of %s: %s", other.Name, spec.NameItems(r.On(other)))
 		if r.Move {
 			text = fmt.Sprintf("%s is moving its data into the colony", other.Name)
