@@ -151,7 +151,7 @@ func (a *Application) prepareFiles(ctx context.Context, next *spec.ReleaseRecord
 	}
 	a.Say("Preparing its files...")
 	if a.Live.HasOwner() {
-		a.forgetFiles()
+		forgetFiles(a)
 		return supervisor.PrepareFiles(ctx, a.Call, next.Named())
 	}
 	return tree.Prepare(ctx, next.Files)
@@ -188,7 +188,7 @@ func (a *Application) run(ctx context.Context, r *spec.ReleaseRecord, named spec
 	request.Trial, request.Keep = how.Trial, how.Keep
 	request.Unvisited = r != a.Current
 	out.Release = r
-	a.forgetFiles()
+	forgetFiles(a)
 	out.Change, err = a.Changes.Try(ctx, request)
 	if err != nil || !controller.Works(out.Change) {
 		return out, err

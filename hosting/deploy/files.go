@@ -100,7 +100,7 @@ func commitNote(commit string, isExact bool) string {
 }
 
 // forgetFiles frees memory for an install in another process.
-func (a *Application) forgetFiles() {
+func forgetFiles(a *Application) {
 	a.digests, a.offered = nil, nil
 	a.decoded.Forget()
 }
