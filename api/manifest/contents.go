@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"sync"
 )
@@ -40,18 +39,6 @@ type openPack struct {
 
 // ContentsOf reads nothing yet. Close leaves the store open.
 func ContentsOf(store *os.Root) *Contents { return &Contents{store: store} }
-
-// OpenStored opens a content by the path that it has as a file.
-func OpenStored(name string) (fs.File, error) {
-	store, err := os.OpenRoot(filepath.Dir(name))
-	if err != nil {
-		return nil, err
-	}
-	defer store.Close()
-	c := ContentsOf(store)
-	defer c.Close()
-	return c.Open(filepath.Base(name))
-}
 
 // Close frees the index and the packs. Open files stay readable, and c stays usable.
 func (c *Contents) Close() {

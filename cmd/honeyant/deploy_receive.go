@@ -20,8 +20,8 @@ import (
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/deploy"
-	"github.com/honeyant/honeyant/hosting/remote"
 	"github.com/honeyant/honeyant/hosting/release"
+	"github.com/honeyant/honeyant/hosting/remote"
 	"github.com/honeyant/honeyant/hosting/source"
 )
 

@@ -53,8 +53,10 @@ func (b bucketDir) removeAndSync(id gofakes3.ObjectID, onColony bool) error {
 func (b bucketDir) removePlain(folder *access.View, key string) error {
 	change := served.BeginChange()
 	defer change.End()
-	if err := b.root.MayRemove(key); err != nil {
-		return unlessGone(err)
+	if err := b.root.MayRemove(key); unlessGone(err) != nil {
+		return err
+	} else if err != nil { // another request has removed it, and may not have synced yet
+		return b.tidy(path.Dir(key))
 	}
 	dir, err := folder.OpenDir(".") // its sync reports what is lost from now on
 	if pruned(err) {

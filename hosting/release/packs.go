@@ -5,6 +5,7 @@
 package release
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -37,10 +38,19 @@ func (s Store) PutAll(entries []manifest.Entry, open Opener, mayPack bool) error
 			small++
 		}
 	}
+	var loose []string // one that a deploy has left torn would hide the packed content
+	mayPack = mayPack && small >= worthPacking
+	if mayPack {
+		var err error
+		if loose, err = s.fileNames(); err != nil {
+			return err
+		}
+		slices.Sort(loose)
+	}
 	p := &packer{store: s, made: map[string]bool{}}
 	for _, e := range entries {
 		put := s.Put
-		if mayPack && small >= worthPacking && fitsPack(e) {
+		if _, isLoose := slices.BinarySearch(loose, e.Sum); mayPack && fitsPack(e) && !isLoose {
 			put = p.put
 		}
 		from, err := open(e)
@@ -114,39 +124,45 @@ func (s Store) prunePacks(keep map[string]bool) error {
 		return err
 	}
 	p := &packer{store: s, made: map[string]bool{}}
-	var spent []string
+	var unneeded, rescued []string
+	var failure error
 	for _, name := range names {
-		switch isSpent, err := p.rescue(name, keep); {
+		switch isSpent, needed, err := p.rescue(name, keep); {
 		case errors.Is(err, manifest.ErrNoPack): // it stays, since some of it may be right
 		case err != nil:
-			return err
+			failure = cmp.Or(failure, err)
+		case isSpent && needed == 0:
+			unneeded = append(unneeded, name)
 		case isSpent:
-			spent = append(spent, name)
+			rescued = append(rescued, name)
 		}
 	}
-	if err := p.flush(); err != nil || len(spent) == 0 {
-		return err
+	if failure = cmp.Or(failure, p.flush()); failure != nil { // in a full colony, the others still make room
+		rescued = nil
 	}
-	return Durably(s.Root, func() (err error) {
-		for _, name := range spent {
+	if len(unneeded)+len(rescued) == 0 {
+		return failure
+	}
+	return errors.Join(failure, Durably(s.Root, func() (err error) {
+		for _, name := range slices.Concat(unneeded, rescued) {
 			if !p.made[name] { // a new pack may be the same as an old one
 				err = errors.Join(err, s.Remove(path.Join(manifest.PacksDir, name)))
 			}
 		}
 		return err
-	})
+	}))
 }
 
 // rescue reports whether a pack is to go, and then takes over what is needed of it.
-func (p *packer) rescue(name string, keep map[string]bool) (isSpent bool, _ error) {
+func (p *packer) rescue(name string, keep map[string]bool) (isSpent bool, taken int, _ error) {
 	f, err := p.store.Root.Open(path.Join(manifest.PacksDir, name))
 	if err != nil {
-		return false, err
+		return false, 0, err
 	}
 	defer f.Close()
 	index, err := manifest.ReadIndex(f, name)
 	if err != nil {
-		return false, err
+		return false, 0, err
 	}
 	var needed []manifest.Packed
 	var surplus int64
@@ -158,19 +174,19 @@ func (p *packer) rescue(name string, keep map[string]bool) (isSpent bool, _ erro
 		}
 	}
 	if surplus <= 0 {
-		return false, nil
+		return false, 0, nil
 	}
 	for _, content := range needed {
 		text, err := content.Read(f)
 		if err != nil {
-			return false, err
+			return false, 0, err
 		}
 		p.pack.Add(text)
 		if err := p.flushIfFull(); err != nil {
-			return false, err
+			return false, 0, err
 		}
 	}
-	return true, nil
+	return true, len(needed), nil
 }
 
 // Outline is source.Outline with links into a store. It copies the packed contents, which a project

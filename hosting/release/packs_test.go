@@ -193,3 +193,28 @@ func TestOtherReadersFindPackedContents(t *testing.T) {
 	}
 	now.stores(all, m.Entries)
 }
+
+func TestAPackLeavesNoTornFileOfItsContents(t *testing.T) {
+	r := newRig(t)
+	all, m := numbered("a")
+	r.ok(r.Store.WriteFile(m.Entries[0].Sum, []byte("a"), 0o600))
+	r.ok(r.Store.PutAll(m.Entries, all.open, true))
+	r.stores(all, m.Entries)
+	text, err := os.ReadFile(path.Join(r.Store.Name(), m.Entries[0].Sum))
+	if string(text) != all[m.Entries[0].Path] {
+		t.Errorf("the file has %q: %v", text, err)
+	}
+}
+
+func TestUnneededPacksGoAlthoughNoneCanBeWritten(t *testing.T) {
+	r := newRig(t)
+	kept, m := numbered("a")
+	r.ok(r.Store.PutAll(m.Entries, kept.open, true))
+	needed := r.packs()
+	others, dropped := numbered("b")
+	r.ok(r.Store.PutAll(dropped.Entries, others.open, true))
+	r.ok(r.Store.MkdirAll("part/full", 0o700))
+	if err := r.Store.Prune(sumsOf(m.Entries[:1])); err == nil || !slices.Equal(r.packs(), needed) {
+		t.Errorf("the packs are %q, want %q: %v", r.packs(), needed, err)
+	}
+}
