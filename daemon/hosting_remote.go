@@ -10,6 +10,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/remote"
+	"github.com/honeyant/honeyant/hosting/supervisor"
 )
 
 func (n builder) remoteHost(systemd bool) remote.Host {
@@ -17,6 +18,7 @@ func (n builder) remoteHost(systemd bool) remote.Host {
 	dir, _ := filepath.Abs(n.path) // the daemon has opened it
 	children := agent.Children{NodeDir: dir, Mount: func() string { return mounts.Follow()() }, Scope: systemd, Log: n.log}
 	return remote.Host{Self: n.identity.Self(), Colony: n.commands.Registry(), Consent: n.hosting.Allowed, Mount: children.Mount, Systemd: systemd,
+		Container: supervisor.ContainerOfNext,
 		Unpack: func(ctx context.Context, r spec.Release, uid uint32) (string, error) {
 			_, err := children.InstallCopy(ctx, r, uid)
 			return agent.LocalRelease(dir, r).Dir, err

@@ -61,6 +61,9 @@ func Deploy(ctx context.Context, a *Application, next *spec.ReleaseRecord, how c
 	if MigratesLive(a, next) {
 		return migrateLive(ctx, a, next, how)
 	}
+	if next.Spec.Migration.Live && a.IsLive() {
+		a.Say("It stops for this migration, because a live one needs copies of both releases.")
+	}
 	if err := a.prepareFiles(ctx, next); err != nil {
 		return Outcome{}, fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}

@@ -31,15 +31,14 @@ func chooseLiveMigration(a *Application, s *spec.AppSpec, r *source.Request) err
 	case !s.Migration.Live:
 	case s.Migration.Line == "":
 		return refusal("--migrate-live says how a migration runs; add --migrate 'COMMAND'")
-	case s.Kind != spec.CommandApp:
-		return refusal("only a command in copies can migrate while it serves; leave --migrate-live out")
-	case s.Copies == 0 && isOn(r.MigrateLive):
+	case s.Kind != spec.CommandApp && !s.Dockerfile:
+		return refusal("only a command or a Dockerfile in copies can migrate while it serves; leave --migrate-live out")
+	case s.Copies != 0 || s.Dockerfile && !s.CopiesOff: // its image decides on a default copy
+	case isOn(r.MigrateLive):
 		return refusal("only copies can serve during a migration; add --copies 1, or give --migrate-live=false")
-	case s.Copies == 0:
+	default:
 		s.Migration.Live = false
 		a.notice("Without copies, the application stops for each migration again.")
-	case a.IsLive() && !a.Live.Release.InCopies():
-		a.notice("It has no copies yet, so it stops for this one migration.")
 	}
 	return nil
 }
@@ -77,7 +76,7 @@ func checkDataInstalled(a *Application, next *spec.ReleaseRecord) error {
 			data[name] = true
 		}
 	}
-	if len(data) == 0 {
+	if len(data) == 0 || next.Spec.Dockerfile {
 		return nil
 	}
 	for _, e := range a.entriesOf(next).Entries {

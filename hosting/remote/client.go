@@ -130,7 +130,9 @@ func (c *Client) start(ctx context.Context, command Command) (*link, machine, er
 		if _, refused := errors.AsType[*told](failed); !refused {
 			return l, m, m.blame(failed)
 		}
-		err = m.blame(failed)
+		if err == nil || !errors.Is(failed, honeyant.NotExist) { // another's reason says more than a lack
+			err = m.blame(failed)
+		}
 	}
 	return nil, machine{}, err
 }

@@ -52,8 +52,11 @@ type Host struct {
 	Consent func() (spec.AllowedRoles, <-chan struct{}) // see spec.Reporter
 	Mount   func() string                               // "" if there is none
 	Systemd bool                                        // this process is honeyant.service
-	// Unpack returns where this machine's own disk has a release. Only Target.Next needs it.
-	Unpack func(ctx context.Context, r spec.Release, uid uint32) (dir string, _ error)
+
+	// Only Target.Next needs these. Unpack returns where this machine's own disk has a release, and
+	// Container is supervisor.ContainerOfNext.
+	Unpack    func(ctx context.Context, r spec.Release, uid uint32) (dir string, _ error)
+	Container func(ctx context.Context, colony registry.Client, next *spec.ReleaseRecord, beside compose.Container, command []string, mark string) ([]string, error)
 }
 
 // Command returns a command that has yet to get its streams. It has a session of its own, and its
@@ -92,6 +95,8 @@ func (h *Host) entrance(ctx context.Context, c Command) (*entrance, error) {
 		e.env["TERM"] = c.Terminal.Kind
 	}
 	switch {
+	case c.Next != 0:
+		err = h.enterNext(ctx, e, &d, c)
 	case compose.Parse(e.mount+e.path, d.Command) != nil:
 		err = e.enterContainer(ctx, &d.Service, c)
 	case c.Container != "":
@@ -103,22 +108,7 @@ func (h *Host) entrance(ctx context.Context, c Command) (*entrance, error) {
 	case d.Release.App != "":
 		err = e.enterApp(ctx, h.Colony, d.Release)
 	}
-	if err == nil && c.Next != 0 {
-		err = h.showNext(ctx, e, &d)
-	}
 	return e, err
-}
-
-// showNext gives a command the files of a release that the colony's directory does not have yet.
-func (h *Host) showNext(ctx context.Context, e *entrance, d *definition) (err error) {
-	if e.view == nil || h.Unpack == nil {
-		return failure(honeyant.Invalid, "release %d of %s has no copies, so it cannot run beside the live one", d.Release.Number, d.Release.App)
-	}
-	e.view.Files, err = h.Unpack(ctx, d.Release, d.UID)
-	if err == nil {
-		e.args = isolation.WithShell(e.args)
-	}
-	return err
 }
 
 func (e *entrance) enterApp(ctx context.Context, colony registry.Client, named spec.Release) error {

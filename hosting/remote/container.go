@@ -31,16 +31,21 @@ func (e *entrance) enterContainer(ctx context.Context, s *spec.Service, c Comman
 	if len(e.args) == 0 {
 		e.args = anyShell
 	}
-	if engine, named := os.LookupEnv("DOCKER_HOST"); named {
-		e.env["DOCKER_HOST"] = engine
-	}
-	e.mark = cmp.Or(c.Mark, "HONEYANT_COMMAND="+rand.Text())
+	e.markContainer(c.Mark)
 	line := []string{"docker", "exec", "--interactive", "--env", e.mark}
 	if c.Terminal != nil {
 		line = append(line, "--tty", "--env", "TERM")
 	}
 	e.args = slices.Concat(line, []string{id}, e.args)
 	return nil
+}
+
+// markContainer also leads the command to the engine. An empty mark stands for a new one.
+func (e *entrance) markContainer(mark string) {
+	if engine, named := os.LookupEnv("DOCKER_HOST"); named {
+		e.env["DOCKER_HOST"] = engine
+	}
+	e.mark = cmp.Or(mark, "HONEYANT_COMMAND="+rand.Text())
 }
 
 // chooseContainer returns the ID of the one with a name. Without a name it is the only one, or the

@@ -105,12 +105,13 @@ func (t Target) define(ctx context.Context, colony registry.Client) (d definitio
 			return d, err
 		}
 	}
-	if t.Next != 0 {
-		return defineStored(ctx, colony, app, t.Next)
-	}
 	all, err := spec.ListLiveApps(ctx, colony)
 	live, found := all[t.App]
 	switch {
+	case t.Next != 0 && !live.RunsAnywhere(): // only a machine knows whether it has the image
+		return definition{Service: *live.Service}, nil
+	case t.Next != 0:
+		return defineStored(ctx, colony, app, t.Next)
 	case !found && err != nil:
 		return d, err
 	case !found && app.Worked == 0 && app.Last != 0:
