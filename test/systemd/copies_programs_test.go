@@ -51,7 +51,7 @@ case $flaw$PATH_INFO in
 errors | check/health) status=500 ;;
 hang*) sleep 3600 ;;
 */add) file=$(mktemp "data/$(head -c "$CONTENT_LENGTH").MARK.XXXXXX") && dd if=flaw of="$file" conv=fsync status=none || status=503 ;;
-*/list) text=$(ls data) || status=503 ;;
+*/list) text=$(cd data && echo *) || status=503 ;;
 esac
 printf 'Status: %s Tally\r\nContent-Type: text/plain\r\n\r\nMARK\n%s\nconfirmed' $status "$text"
 `
