@@ -188,9 +188,13 @@ func (a *ledgerApp) audit() {
 func (a *ledgerApp) killCopy(place int) {
 	a.w.t.Helper()
 	a.w.logf("the copy of %s on box%d is killed", a.name, place+1)
-	a.w.machines[place].mustType(`all=$(pgrep -f '[c]opy-of-` + a.name + `')
+	proxy := ""
+	if a.name == "dockerfile" { // it has the port until Docker has noticed the container's end
+		proxy = `$(pgrep -f '[d]ocker-proxy .*-host-port 6[1-4]' || true)`
+	}
+	a.w.machines[place].mustType(`all=$(pgrep -f '[c]opy-of-` + a.name + `') proxy="` + proxy + `"
 		kill -KILL $all || true # some end by themselves
-		for one in $all; do while [ -e /proc/$one ]; do sleep 0.01; done; done`)
+		for one in $all $proxy; do while [ -e /proc/$one ]; do sleep 0.01; done; done`)
 }
 
 // awaitCopies waits until so many copies serve the live release, and no other release runs.
