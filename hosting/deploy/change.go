@@ -103,7 +103,10 @@ func stage(ctx context.Context, a *Application, next *spec.ReleaseRecord, how co
 	if err := a.prepareImages(ctx, next); err != nil {
 		return err
 	}
-	return checkContainersAgain(ctx, a, next)
+	if err := checkContainersAgain(ctx, a, next); err != nil {
+		return err
+	}
+	return giveDefaultCopy(ctx, a, next)
 }
 
 // Store gives a release its number and its record, and starts nothing.

@@ -13,6 +13,7 @@ import (
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/hosting/supervisor"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 // chooseContainerCopies follows chooseCopies.
@@ -47,13 +48,18 @@ func checkVolumes(ctx context.Context, a *Application, s *spec.AppSpec) error {
 	return refuseDatabases(all, "If the program no longer uses such a file, remove it with: honeyant app exec "+a.App.Name)
 }
 
+// mayGetCopy leaves one without a site out: no visitor would gain from two of it running at once.
+func mayGetCopy(a *Application, s *spec.AppSpec) bool {
+	return s.Dockerfile && s.Copies == 0 && !s.CopiesOff && len(s.Sites) > 0 && a.Level >= feature.RunsInCopies
+}
+
 func serviceOf(a *Application, named spec.Release) *supervisor.Service {
 	return &supervisor.Service{Call: a.Call, Say: func(string) {}, Path: spec.AppDir(a.App.Name), Dir: a.Dir(), NodeDir: a.Builder.NodeDir, Release: named}
 }
 
 // buildFirstImage is prepareImages for an application that does not run.
 func buildFirstImage(ctx context.Context, a *Application, next *spec.ReleaseRecord) error {
-	if a.Builder.NodeDir == "" || next.Spec.Copies == 0 {
+	if a.Builder.NodeDir == "" || next.Spec.Copies == 0 && !mayGetCopy(a, &next.Spec) {
 		return nil
 	}
 	a.Say("Preparing its images...")
@@ -61,6 +67,18 @@ func buildFirstImage(ctx context.Context, a *Application, next *spec.ReleaseReco
 		return fmt.Errorf("nothing was started: %w", err)
 	}
 	return a.Builder.CheckWanted()
+}
+
+// giveDefaultCopy completes a stored release whose image has been prepared.
+func giveDefaultCopy(ctx context.Context, a *Application, next *spec.ReleaseRecord) (err error) {
+	if !mayGetCopy(a, &next.Spec) {
+		return nil
+	}
+	next.DefaultCopy, err = supervisor.IsStateless(ctx, serviceOf(a, next.Named()))
+	if !next.DefaultCopy || err != nil {
+		return err
+	}
+	return a.store(ctx, next)
 }
 
 // hasOutgrownCopy precedes a restart. That of a copy makes a new container beside the old one, so

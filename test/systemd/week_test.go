@@ -44,6 +44,7 @@ func TestWeek(t *testing.T) {
 		{"secrets", w.plantSecrets},
 		{"compose", w.editDotEnv},
 		{"dockerfile", w.runDockerfile},
+		{"dockerfile-copies", w.runImageInCopies},
 		{"tally", w.runInCopies},
 		{"life", w.liveALife},
 		{"careless", w.beCareless},
