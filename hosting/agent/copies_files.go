@@ -15,6 +15,7 @@ import (
 
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/release"
 	"github.com/honeyant/honeyant/internal/host/proc"
 )
@@ -88,9 +89,13 @@ func Unpack(ctx context.Context, colony registry.Client, tree *release.Tree, nod
 }
 
 // SweepCopies deletes the files of the applications that have lost their copies while this machine
-// was away. It returns once it has read the definitions.
+// was away, and ends the live migrations that an earlier daemon has left. It returns once it has
+// read the definitions.
 func SweepCopies(ctx context.Context, colony registry.Client, nodeDir string) {
 	entries, _ := os.ReadDir(spec.CopiesDir(nodeDir)) // most machines have none
+	for _, e := range entries {
+		_ = compose.EndMigration(ctx, e.Name()) // most machines have no engine
+	}
 	for _, e := range entries {
 		await(ctx, func(ctx context.Context) bool {
 			stored, err := colony.Get(ctx, spec.ServiceKey(spec.AppDir(e.Name())))

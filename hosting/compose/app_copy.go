@@ -53,14 +53,14 @@ func (p Project) Retired(ctx context.Context, own spec.Release) (retired []Proje
 
 // KeptPort returns the port of the machine for which a container has been made, or 0. Compose would
 // replace that container for any other.
-func (p Project) KeptPort(ctx context.Context) int {
-	bindings, _ := p.bindings(ctx) // then the start keeps a copy of its data
+func (p Project) KeptPort(ctx context.Context) (int, error) {
+	bindings, err := p.bindings(ctx)
 	for _, b := range bindings {
 		if r, known := spec.ParsePortRange(b.HostPort); known {
-			return int(r.First)
+			return int(r.First), nil
 		}
 	}
-	return 0
+	return 0, err
 }
 
 func networkOf(app string) string { return source.ComposeName(app) + "_default" }

@@ -26,8 +26,8 @@ type Migration struct {
 func (m Migration) Create(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, readDeadline)
 	defer cancel()
-	name := source.ComposeName(m.App) + "_migration"
-	if err := ask(ctx, http.MethodDelete, "/containers/"+name+"?force=1", nil); err != nil && !errors.Is(err, errAbsent) {
+	name := migrationName(m.App)
+	if err := EndMigration(ctx, m.App); err != nil {
 		return nil, err
 	}
 	body, _ := json.Marshal(map[string]any{ // plain values
@@ -40,4 +40,15 @@ func (m Migration) Create(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	return []string{"docker", "start", "--attach", name}, resp.Body.Close()
+}
+
+func migrationName(app string) string { return source.ComposeName(app) + "_migration" }
+
+// EndMigration kills the container that a deploy has left on this machine, if there is one.
+func EndMigration(ctx context.Context, app string) error {
+	err := ask(ctx, http.MethodDelete, "/containers/"+url.PathEscape(migrationName(app))+"?force=1", nil)
+	if errors.Is(err, errAbsent) {
+		return nil
+	}
+	return err
 }

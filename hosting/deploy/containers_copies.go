@@ -87,11 +87,26 @@ func hasOutgrownCopy(ctx context.Context, a *Application) (bool, error) {
 	if a.Current.Spec.Kind != spec.ComposeApp || !a.Live.Release.InCopies() {
 		return false, nil
 	}
+	if err := supervisor.PrepareImages(ctx, a.Call, a.Live.Release); err != nil { // it looks into the containers
+		return false, err
+	}
 	if err := checkContainers(ctx, a, a.Current); err != nil || !a.Current.DefaultCopy {
 		return false, err
 	}
 	isStateless, err := supervisor.IsStateless(ctx, serviceOf(a, a.Live.Release))
 	return !isStateless && err == nil, err
+}
+
+// checkCopyIsEmpty precedes a command that restarts the application on its way.
+func checkCopyIsEmpty(ctx context.Context, a *Application) error {
+	if a.Current == nil {
+		return nil
+	}
+	hasOutgrown, err := hasOutgrownCopy(ctx, a)
+	if hasOutgrown {
+		return refusal("%s has begun to keep data in its container, so nothing was changed. First run: honeyant app restart %[1]s", a.App.Name)
+	}
+	return err
 }
 
 // LeaveCopies makes the live release again without copies, for containers that keep data.

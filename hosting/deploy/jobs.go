@@ -17,6 +17,11 @@ func SwitchJobs(ctx context.Context, a *Application, off bool) (*spec.Change, er
 	if err := cmp.Or(a.needLevel(feature.Copies, "app job start or stop"), a.needLive()); err != nil {
 		return nil, err
 	}
+	if len(a.Current.Spec.Workers) > 0 {
+		if err := checkCopyIsEmpty(ctx, a); err != nil {
+			return nil, err
+		}
+	}
 	if err := spec.SwitchJobs(ctx, a.registry(), a.App.Name, off); err != nil {
 		return nil, err
 	}

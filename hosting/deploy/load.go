@@ -27,6 +27,9 @@ func LoadDatabase(ctx context.Context, a *Application, databases *database.Clien
 	if err := a.checkNoProcedure(ctx); err != nil {
 		return "", err
 	}
+	if err := checkCopyIsEmpty(ctx, a); err != nil {
+		return "", err
+	}
 	lasting := context.WithoutCancel(ctx)
 	defer func() {
 		if err := databases.Discard(lasting, db); err != nil {

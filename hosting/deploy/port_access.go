@@ -156,6 +156,9 @@ func RestartWithCallers(ctx context.Context, a *Application, callers []string) (
 	if err := a.needLive(); err != nil {
 		return spec.Change{}, err
 	}
+	if err := checkCopyIsEmpty(ctx, a); err != nil {
+		return spec.Change{}, err
+	}
 	a.Current.Spec.AllowFrom = callers
 	return restartRevised(ctx, a)
 }

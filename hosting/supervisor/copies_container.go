@@ -28,6 +28,19 @@ const building, storing, givingVolumes = "build", "images", "volumes"
 // ownProject is project without the containers of another release's copy.
 func ownProject(s *Service) compose.Project { return s.project().OfCopy(s.Release) }
 
+// keptPort fails without an engine only if a container has data, which another port would replace.
+func keptPort(ctx context.Context, s *Service) (int, error) {
+	port, unasked := ownProject(s).KeptPort(ctx)
+	if unasked == nil {
+		return port, nil
+	}
+	r, err := s.Load(ctx)
+	if err == nil && len(r.InLayers()) > 0 {
+		err = fmt.Errorf("its container has data, and Docker does not answer: %w", unasked)
+	}
+	return 0, err
+}
+
 // inTurn does a task while no other copy does. A machine that dies loses its turn.
 func inTurn(ctx context.Context, s *Service, task string, do func() error) error {
 	if !s.Release.InCopies() {

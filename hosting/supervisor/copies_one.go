@@ -146,7 +146,11 @@ func (c *appCopy) portFile(port int) string {
 func (c *appCopy) takePort(ctx context.Context) (*failover.Lock, int, error) {
 	first := rand.N(copyPorts)
 	if c.line() != nil {
-		if kept := ownProject(&c.Service).KeptPort(ctx); kept >= firstCopyPort {
+		kept, err := keptPort(ctx, &c.Service)
+		if err != nil {
+			return nil, 0, err
+		}
+		if kept >= firstCopyPort {
 			first = kept - firstCopyPort
 		}
 	}

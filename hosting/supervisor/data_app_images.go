@@ -225,6 +225,7 @@ func (w *workshop) choose(ctx context.Context, config *compose.Config) (chosenIm
 	if err != nil {
 		return c, err
 	}
+	var hasVolumes bool
 	for name, service := range config.Services {
 		named := imageKey(name, service)
 		key := w.use.Images[named]
@@ -238,8 +239,15 @@ func (w *workshop) choose(ctx context.Context, config *compose.Config) (chosenIm
 		}
 		service.Chosen = image
 		service.Implied = slices.Collect(maps.Keys(image.Config.Volumes))
+		hasVolumes = hasVolumes || len(service.Implied) > 0
 	}
-	return c, nil
+	if !hasVolumes || !w.release.InCopies() {
+		return c, nil
+	}
+	if err := w.open(ctx); err != nil { // no machine may have prepared the release
+		return c, err
+	}
+	return c, w.checkShared(ctx)
 }
 
 // requirePinned fetches an image of an earlier release, which a stand-by need not have had.

@@ -96,8 +96,13 @@ func endPreparation(ctx context.Context, s *Service, wanted spec.Preparation, fa
 
 // servePreparations carries the requests out, one at a time. uid is that of the command.
 func (k *DataWatch) servePreparations(ctx context.Context, uid uint32) {
+	var seen *spec.Preparation
 	for wait.For(ctx, time.Second) == nil {
 		next := k.record.Load().Next
+		if next != nil && !next.Is(seen) && k.Release.InCopies() { // the preparer sees only its own container
+			_ = k.noteLayers(ctx) // the next regular look reports a failure
+		}
+		seen = next
 		if next == nil || next.Began || next.Release.App != k.Release.App || next.Release.Check() != nil {
 			continue
 		}
