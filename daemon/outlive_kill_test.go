@@ -54,8 +54,8 @@ func open(path string, flags int) (*os.File, error) {
 	return os.NewFile(uintptr(fd), path), nil
 }
 
-// copies writes one large file, as cp does, and never syncs.
-func copies() job {
+// copiedFiles writes one large file, as cp does, and never syncs.
+func copiedFiles() job {
 	const block = 200_000 // so that writes straddle buffers
 	sum, size := sha256.New(), 0
 	r := rand.NewChaCha8([32]byte{1})
@@ -248,7 +248,7 @@ func TestMountsOutliveKills(t *testing.T) {
 	all := newProcesses(t, 3, nil)
 	p, other := all[0], all[1].path
 	u, release := p.use(), p.waitForLock()
-	jobs := []job{copies(), logs(), files(), editor(), sharedLog(t, p.path, other)}
+	jobs := []job{copiedFiles(), logs(), files(), editor(), sharedLog(t, p.path, other)}
 	if os.Getenv("HONEYANT_POSTGRES") != "" {
 		jobs = append(jobs, bank(t, p.path))
 	}

@@ -181,7 +181,7 @@ func (p *process) waitForLock() (release func()) {
 
 func outliveRestarts(t *testing.T, p *process, how syscall.Signal) {
 	u, release := p.use(), p.waitForLock()
-	finish := p.work(copies(), logs(), files(), editor())
+	finish := p.work(copiedFiles(), logs(), files(), editor())
 	u.write("first\n")
 	u.check("the start")
 	for n := range kills() {

@@ -52,6 +52,11 @@ func (c *Change) KeepsOut(r Release) bool {
 	return c.Unvisited && c.App == r.App && c.Release == r.Number
 }
 
+// HoldsBack is KeepsOut for the copies of a release, which serve once its change is to stay.
+func (c *Change) HoldsBack(r Release) bool {
+	return c.KeepsOut(r) && c.State != Failed && c.State != Kept
+}
+
 // IsUnvisited reports whether it is certain that no gate has let a visitor reach a release. That is
 // final once no site names the release. It says nothing of jobs, shells or the service's own port.
 func IsUnvisited(ctx context.Context, colony registry.Client, r Release) (bool, error) {

@@ -310,6 +310,8 @@ func showApp(l *listedApp) {
 			number += " (live)"
 		} else if m := l.Migration; m != nil && m.Release == r.Number {
 			number += " (see below)"
+		} else if r.Undone && r.Number > l.Release { // its deploy may still be under way
+			number += " (not live)"
 		} else if r.Undone {
 			number += " (undone)"
 		}

@@ -24,8 +24,8 @@ func (b *registryState) served(app string) spec.Release {
 	if !stored.InCopies() {
 		return spec.Release{}
 	}
-	for _, t := range b.open() {
-		if t.KeepsOut(stored) {
+	for _, t := range b.trials { // the service of a first release stays when that is taken back
+		if t.HoldsBack(stored) {
 			return t.Beside
 		}
 	}
@@ -56,7 +56,8 @@ func (h *evaluation) copies(s step, seen *serviceClocks) checkResult {
 		return because(slow, "It waits for its database.", log)
 	case failed >= 0 && starting < 0:
 		one := all[failed]
-		return because(broken, fmt.Sprintf("Its copy on %s has ended %d times in a row: %s.", one.Machine, one.Exits, strings.TrimSuffix(one.Failure, ".")), log)
+		return because(broken, fmt.Sprintf("Its copy on %s has ended %d times in a row: %s.", one.Machine, one.Exits, strings.TrimSuffix(one.Failure, ".")),
+			"A copy must listen at $PORT, and can write only to its --data directories. "+log)
 	case starting >= 0 && def.Port != 0:
 		return because(failing, fmt.Sprintf("Its copy on %s does not answer at the port in $PORT.", all[starting].Machine),
 			"Each copy gets a port of its own, so the program must read that variable. "+log)

@@ -87,3 +87,11 @@ func TestANewLeaderWaitsForCopiesThatItHasNotHeard(t *testing.T) {
 		})
 	})
 }
+
+func TestAFirstReleaseThatHasFailedServesBesideNoOther(t *testing.T) {
+	play(t, func(c *colony) {
+		c.ends(shopCopies(1, "exits"), spec.TakenBack, "must listen at $PORT")
+		c.works(shopCopies(2, "works"))
+		c.isBeside(2, 0)
+	})
+}

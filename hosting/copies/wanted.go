@@ -50,7 +50,7 @@ func (r *Registry) Wanted(ctx context.Context, app string) (Wanted, error) {
 	for _, stored := range changes {
 		var c spec.Change
 		_ = json.Unmarshal(stored.Value, &c) // a damaged record must not keep a release from serving
-		if c.KeepsOut(def.Release) && c.State != spec.Failed && c.State != spec.Kept {
+		if c.HoldsBack(def.Release) {
 			return Wanted{Live: def.Release, Admitted: c.Beside}, nil
 		}
 	}

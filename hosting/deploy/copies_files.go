@@ -69,7 +69,7 @@ func checkDataDirs(a *Application, dir *os.Root, m *manifest.Manifest) error {
 		}
 		if isFile {
 			return refuseCopies(fmt.Sprintf("its data path %s is no directory, and copies share only directories.", printable([]string{name})[0]),
-				"Move the file into a directory, and name that with --data. To end the path's role, add --code "+shell.Word(name))
+				"Unless the file is a database, which copies cannot share, move it into a directory, and name that with --data. To end the path's role, add --code "+shell.Word(name))
 		}
 	}
 	return nil
