@@ -12,7 +12,7 @@ var notForClients = strings.Fields(`
 	token.create token.ls token.revoke worker.pace worker.pause worker.resume scrub stock
 	fsck fsck.start fsck.compare fsck.confirm fsck.release fsck.lost fsck.giveup fsck.giveup.start
 	backup.make backup.make.start backup.verify backup.verify.start backup.keep alerts.set alerts.test
-	service.attend service.note service.handover setup.names setup.open setup.seal
+	copies.attend service.attend service.note service.handover setup.names setup.open setup.seal
 	change.admit change.check change.propose change.get change.resume
 	dir.paths registry.clock registry.get registry.list registry.put hosting.machines
 	snapshot.rm snapshot.begin snapshot.bring snapshot.restored snapshot.plan snapshot.close snapshot.open walls.list

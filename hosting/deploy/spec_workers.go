@@ -118,7 +118,7 @@ func chooseScale(a *Application, s *spec.AppSpec, workers map[string]string, ask
 		case workers[name] == "" && name == "web":
 			return refusal("--scale is for workers. To run the site's program several times, give --copies %d", asked[name])
 		case workers[name] == "":
-			return refusal("--scale names %q, which is none of its workers; see: honeyant help workers", name)
+			return refusal("--scale names %q, which is none of its workers; see: honeyant help jobs#workers", name)
 		}
 	}
 	all := map[string]int{}
