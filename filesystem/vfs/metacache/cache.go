@@ -39,6 +39,7 @@ type cache struct {
 	changed    [genSlots]uint64
 	noticed    [genSlots]uint64 // gen of the last notice of another machine's change
 	released   [genSlots]uint64 // gen at which the inode's exclusive lease was last given up
+	recent     recentChanges
 	busy       map[honeyant.Ino]int
 	prefetches prefetchTable
 	nextPatch  chan struct{} // see awaitPatch; nil if nobody waits

@@ -142,6 +142,7 @@ func (n *cache) bump(inos []honeyant.Ino) {
 	for _, ino := range inos {
 		n.changed[genSlot(ino)] = n.gen
 	}
+	n.recent.note(inos, n.gen, len(n.held.taking) > 0)
 }
 
 func (n *cache) unmarkBusy(s *session.Session, inos []honeyant.Ino) {
@@ -334,17 +335,15 @@ func (n *cache) ifUnchanged(s *session.Session, inos []honeyant.Ino, since uint6
 	same := make([]honeyant.Ino, 0, len(inos))
 	var but []honeyant.Ino
 	for i, ino := range inos {
-		slot := genSlot(ino)
+		isUnchanged := n.changed[genSlot(ino)] <= since || n.recent.rulesOut(ino, since)
 		switch {
-		case n.changed[slot] <= since && n.busy[ino] == 0:
+		case isUnchanged && n.busy[ino] == 0:
 			// Recalls do not matter: they preceded the grant, or the session has removed the inode
 			// from it.
 			same = append(same, ino)
 		case i == 0:
 			return false
 		default:
-			// This may be a collision in the slot, which is common with hundreds of inodes per
-			// reply.
 			but = append(but, ino)
 		}
 	}
