@@ -64,18 +64,26 @@ func (u *tasks) deployAgain() {
 	u.https("second", apiSite, "/")
 }
 
+func (u *tasks) deployCopies() {
+	u.writeProgram("third")
+	u.run()
+	u.https("third", apiSite, "/")
+	u.c.until(time.Minute, "three copies", func() bool { return strings.Contains(u.sh("honeyant app ls"), "3 copies") })
+}
+
+// rollback also turns the copies off, so the job can write into the application's directory.
 func (u *tasks) rollback() {
 	u.run()
-	u.https("first", apiSite, "/")
+	u.https("second", apiSite, "/")
 }
 
 func (u *tasks) secret() {
 	u.sh("echo sk_honey | " + u.next())
-	u.lasts(func() { u.https("first with <sk_honey>", apiSite, "/") })
+	u.lasts(func() { u.https("second with <sk_honey>", apiSite, "/") })
 }
 
 func (u *tasks) logs() {
-	u.find(u.run(), `(?s)first listens.*second listens.*first listens`)
+	u.find(u.run(), `(?s)first listens.*second listens.*third listens.*second listens`)
 }
 
 func (u *tasks) job() {

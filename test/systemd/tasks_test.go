@@ -49,6 +49,7 @@ var taskChecks = map[string]func(*tasks){
 	"put static files live":                                    (*tasks).deployFiles,
 	"put a program live":                                       (*tasks).deployProgram,
 	"put its next version live":                                (*tasks).deployAgain,
+	"deploy it without a wait, on three machines":              (*tasks).deployCopies,
 	"go back to the version before":                            (*tasks).rollback,
 	"give it a secret":                                         (*tasks).secret,
 	"read its log":                                             (*tasks).logs,
