@@ -84,6 +84,30 @@ func TestACopyWithADatabaseIsReplacedOnlyToMoveThat(t *testing.T) {
 	})
 }
 
+func TestARestartOnTheWayReplacesNoCopyWithData(t *testing.T) {
+	playUpgraded(t, func(r *rig) {
+		r.willBuild(1, true)
+		r.deploy(loneImage+"version=1", withSite)
+		changeCallers := func() error {
+			a, err := r.Open(r.Context(), "shop")
+			r.ok(err)
+			defer a.Close()
+			_, err = RestartWithCallers(r.Context(), a, nil)
+			return err
+		}
+		r.ok(changeCallers())
+		r.editData(func(data *spec.DataRecord) { data.SetDisposable(false) })
+		if err := changeCallers(); err == nil || !strings.Contains(err.Error(), "honeyant app restart shop") {
+			t.Errorf("with files that must stay: %v", err)
+		}
+		r.editData(func(data *spec.DataRecord) { data.Add(spec.DataItem{Container: "web", Path: "/db"}) })
+		if err := changeCallers(); err == nil || !strings.Contains(err.Error(), "--move-in") {
+			t.Errorf("with a database: %v", err)
+		}
+		r.hasCopies(1)
+	})
+}
+
 func TestAComposeProjectRefusesCopies(t *testing.T) {
 	playUpgraded(t, func(r *rig) {
 		r.refuses(webProject, source.Request{Sites: php.Sites, Copies: new(spec.OnEachMachine)}, "a Compose project cannot run in copies")

@@ -1,9 +1,14 @@
 package supervisor
 
 import (
+	"archive/tar"
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
+	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/honeyant/honeyant/api/spec"
@@ -58,4 +63,47 @@ func TestCopiesTakeTurns(t *testing.T) {
 		return inTurn(t.Context(), s, givingVolumes, nothing)
 	}))
 	check(t, inTurn(t.Context(), s, storing, nothing))
+}
+
+func TestACopyKeepsThePortOfItsContainer(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	r.Release, r.Command = secondInCopies, strings.Fields("docker-compose -p honeyant-shop up")
+	engine := serveEngine(t, t.TempDir(), func(w http.ResponseWriter, req *http.Request) {
+		if strings.HasPrefix(req.URL.Path, "/containers/json") {
+			fmt.Fprintf(w, `[{"Id": "own", "Labels": {"com.docker.compose.project": %q, "com.docker.compose.project.working_dir": %q}}]`,
+				compose.NameOf(r.Release), r.Dir)
+			return
+		}
+		fmt.Fprint(w, `{"HostConfig": {"PortBindings": {"80/tcp": [{"HostPort": "61234"}]}}}`)
+	})
+	if port, err := keptPort(ctx, &r.Service); port != 61234 || err != nil {
+		t.Errorf("it takes the port %d: %v", port, err)
+	}
+
+	check(t, engine.Close())
+	if port, err := keptPort(ctx, &r.Service); port != 0 || err != nil {
+		t.Errorf("without an engine or data, it takes the port %d: %v", port, err)
+	}
+	_, err := r.change(ctx, func(record *spec.DataRecord) { record.Add(spec.DataItem{On: ada, Container: "web", Path: "/db"}) })
+	check(t, err)
+	_, err = keptPort(ctx, &r.Service)
+	refused(t, err, "its container has data")
+}
+
+func TestCopiesShareNoDatabaseOfTheirImage(t *testing.T) {
+	volume := fstest.MapFS{"data/logo.png": {Data: []byte("a picture")}}
+	serveEngine(t, t.TempDir(), func(w http.ResponseWriter, req *http.Request) {
+		if !strings.HasSuffix(req.URL.Path, "/archive") {
+			fmt.Fprint(w, `{"Id": "look"}`)
+			return
+		}
+		files := tar.NewWriter(w)
+		if err := errors.Join(files.AddFS(volume), files.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	w := newWorkshop(&Service{Dir: t.TempDir(), Release: secondInCopies}, secondInCopies, &spec.DataRecord{})
+	check(t, w.checkNewVolume(t.Context(), &compose.Image{}, "/data"))
+	volume["data/shop"] = &fstest.MapFile{Data: []byte("SQLite format 3\x00" + strings.Repeat("\x00", 100))}
+	refused(t, w.checkNewVolume(t.Context(), &compose.Image{}, "/data"), "the database /data/shop")
 }

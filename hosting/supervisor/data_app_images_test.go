@@ -17,20 +17,26 @@ import (
 // prunedEngine has no image until the line that it returns has built one.
 func prunedEngine(t *testing.T) *compose.Line {
 	dir := t.TempDir()
-	t.Chdir(dir) // a socket's path must be short
-	t.Setenv("DOCKER_HOST", "unix://engine")
-	l, err := net.Listen("unix", "engine")
-	check(t, err)
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	serveEngine(t, dir, func(w http.ResponseWriter, _ *http.Request) {
 		if !exists(dir + "/build") {
 			w.WriteHeader(http.StatusNotFound)
 		}
 		fmt.Fprint(w, `{"ID": "new"}`)
-	})}
-	go func() { _ = server.Serve(l) }()
-	t.Cleanup(func() { server.Close() })
+	})
 	check(t, os.WriteFile("docker-compose", []byte("#!/bin/sh\n: >\"${0%/*}/build\"\n"), 0o700))
 	return compose.Parse(dir, []string{dir + "/docker-compose", "up"})
+}
+
+// serveEngine changes to dir, since a socket's path must be short.
+func serveEngine(t *testing.T, dir string, answer http.HandlerFunc) *http.Server {
+	t.Chdir(dir)
+	t.Setenv("DOCKER_HOST", "unix://engine")
+	l, err := net.Listen("unix", "engine")
+	check(t, err)
+	server := &http.Server{Handler: answer}
+	go func() { _ = server.Serve(l) }()
+	t.Cleanup(func() { server.Close() })
+	return server
 }
 
 func TestALostImageIsBuiltAgain(t *testing.T) {
