@@ -54,7 +54,7 @@ func (p Project) Layers(ctx context.Context) (all []Layer, _ error) {
 		} else {
 			l.Dirs, err = p.view(ctx, c).written(ctx)
 		}
-		if err != nil && err != errAbsent {
+		if err != nil && err != errAbsent && !c.isGoing(ctx) {
 			return nil, err
 		}
 		if len(l.Paths()) > 0 {
@@ -62,6 +62,12 @@ func (p Project) Layers(ctx context.Context) (all []Layer, _ error) {
 		}
 	}
 	return all, err
+}
+
+// isGoing explains a failed look at a layer, as at that of a copy which a deploy has replaced.
+func (c *Container) isGoing(ctx context.Context) bool {
+	found, err := inspect[struct{ State struct{ Status string } }](ctx, c.target("json"))
+	return err == nil && (found == nil || found.State.Status == "removing")
 }
 
 // Stamp is cheap. It changes with the containers, and with the data in layers that are overlays.

@@ -68,6 +68,24 @@ func TestAnOverlayShowsDataWithoutAComparison(t *testing.T) {
 	}
 }
 
+func TestALayerThatIsBeingRemovedIsNoDoubt(t *testing.T) {
+	for state, isDoubt := range map[string]bool{"removing": false, "running": true, "exited": true, "dead": true} {
+		serveEngine(t, func(w http.ResponseWriter, r *http.Request) {
+			switch r.URL.Path {
+			case "/containers/json":
+				fmt.Fprintf(w, `[{"Id": "a", "State": "running", "Labels": {%q: "/srv/app"}}]`, dirLabel)
+			case "/containers/a/json":
+				fmt.Fprintf(w, `{"State": {"Status": %q}}`, state)
+			default:
+				http.Error(w, "readdirent: no such file or directory", http.StatusInternalServerError)
+			}
+		})
+		if _, err := (Project{Dir: "/srv/app"}).Layers(t.Context()); (err != nil) != isDoubt {
+			t.Errorf("a container that is %s: %v", state, err)
+		}
+	}
+}
+
 func TestOnlyADatabaseCountsInADisposableContainer(t *testing.T) {
 	upper := t.TempDir()
 	compared := overlayEngine(t, upper)
