@@ -41,7 +41,7 @@ type App struct {
 	Database string // the path of its server, or ""
 	Recipe   string // of that server
 	Workers  []spec.WorkerStatus
-	Paused   bool // a migration or a restore has stopped its copies
+	Paused   bool // a migration or a restore has stopped it
 }
 
 // AddServer returns the advice for an application whose database server was removed.

@@ -46,7 +46,7 @@ func (hs *hostingSource) addApps(ctx context.Context, p *picture) error {
 		if live.Service != nil {
 			app.Service = live.Service.Path
 		}
-		app.Paused = live.Release.Copies != 0 && live.Release.Paused
+		app.Paused = live.Release.Paused
 		var unread error
 		app.Workers, unread = hs.workersOf(ctx, c, live.Release)
 		err = errors.Join(err, unread)
