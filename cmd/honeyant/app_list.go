@@ -284,7 +284,7 @@ func showApp(l *listedApp) {
 	}
 	showOpen(l)
 	if len(l.PathFlags) > 0 {
-		command.Printf(os.Stdout, "Its deploys remember: %s\n", strings.Join(l.PathFlags, " "))
+		command.Printf(os.Stdout, "Its deploys remember these paths: %s\n", strings.Join(l.PathFlags, " "))
 	}
 	if len(l.Loose) > 0 {
 		command.Printf(os.Stdout, "It runs with %s. To end that, deploy with %s=false.\n", spec.Listed(l.Loose), strings.Join(l.Loose, "=false "))
