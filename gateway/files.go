@@ -74,7 +74,7 @@ func (m *filesModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next cad
 	if err := access.Mounted(site.Root); err != nil { // 404 would tell caches that the site is gone
 		return caddyhttp.Error(http.StatusServiceUnavailable, err)
 	}
-	rules := &denials{top: site.Root, request: r}
+	rules := &denials{top: access.FilesOf(r.Context(), site.Root), request: r}
 	if site.Files == nil && r.Context().Value(judgedKey{}) == nil {
 		site.Denies = rules.denies
 		if rules.denies(sitePath(r)) {

@@ -35,11 +35,16 @@ func (m *releaseModule) CaddyModule() caddy.ModuleInfo {
 
 // ServeHTTP waits at the gate. No other deadline of the request runs meanwhile.
 func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
-	limited, cancel := context.WithTimeoutCause(r.Context(), spec.GateHoldLimit, errHeld)
-	enter := m.Gate.Enter
 	if access.IsProbe(r.Context()) {
-		enter = m.Gate.EnterAsProbe
+		return m.serveBehind(m.Gate.EnterAsProbe, w, r, next)
 	}
+	return m.serveBehind(m.Gate.EnterOrStandIn, w, r, next)
+}
+
+type entering func(context.Context) (pass *os.File, waited bool, _ error)
+
+func (m *releaseModule) serveBehind(enter entering, w http.ResponseWriter, r *http.Request, next caddyhttp.Handler) error {
+	limited, cancel := context.WithTimeoutCause(r.Context(), spec.GateHoldLimit, errHeld)
 	arrived := time.Now()
 	pass, waited, err := enter(limited)
 	cancel()
@@ -59,7 +64,17 @@ func (m *releaseModule) ServeHTTP(w http.ResponseWriter, r *http.Request, next c
 	}
 	held := &heldWriter{ResponseWriterWrapper: caddyhttp.ResponseWriterWrapper{ResponseWriter: w}, pass: pass, early: r.Method == http.MethodConnect}
 	ctx := access.WithEarlier(context.WithValue(r.Context(), heldKey{}, held), held.findEarlier)
-	return next.ServeHTTP(held, r.WithContext(access.WithUploads(ctx, held.isNew)))
+	ctx = access.WithUploads(ctx, held.isNew)
+	if m.Gate.IsStandIn(pass) {
+		note, _, _ := held.note("") // a gate always has one
+		frozen, end, ok := access.WithStandIn(ctx, note)
+		if !ok {
+			return m.serveBehind(m.Gate.Enter, w, r, next)
+		}
+		defer end()
+		ctx = frozen
+	}
+	return next.ServeHTTP(held, r.WithContext(ctx))
 }
 
 var noRoute = caddyhttp.HandlerFunc(func(http.ResponseWriter, *http.Request) error {

@@ -28,7 +28,7 @@ const IgnoreFile = ".honeyantignore"
 var ErrTooMany = fmt.Errorf("a release has at most %d files and directories; list what the application does not need in %s", MaxEntries, IgnoreFile)
 
 // Reserved are the names at an application's top that the colony uses.
-var Reserved = []string{".release", ".release.new", ".release.next", ".service", ".snapshots", ".honeyant"}
+var Reserved = []string{StateFile, ".release.new", ".release.next", ".service", ".snapshots", ".honeyant"}
 
 // Entry is a file with a Sum, a symbolic link with a Target, or else a directory.
 type Entry struct {

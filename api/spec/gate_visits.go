@@ -32,6 +32,9 @@ type GateNote struct {
 	Earlier string `json:"earlier,omitempty"`
 	// Guards is Site.SumOfGuards of a release in copies.
 	Guards string `json:"guards,omitempty"`
+	// Static is Site.StaticRules. Snapshot is set only at a Gate.StandIn, and has the release.
+	Static   StaticRules `json:"static,omitzero"`
+	Snapshot string      `json:"snapshot,omitempty"`
 }
 
 // SumOfGuards changes with the port of a site in copies, and with all that may keep visitors out.

@@ -121,6 +121,8 @@ type rules struct {
 
 	site private.Rule // for pages
 	app  string       // the application's directory, which has top; "" none
+
+	standIn *standIn // nil unless a snapshot has its files
 }
 
 func newRules(ctx context.Context, top, alias string, who Visitor, s *secrets) (*rules, error) {

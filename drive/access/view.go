@@ -76,6 +76,9 @@ func openView(ctx context.Context, dir *os.File, who Visitor) (*View, error) {
 		return nil, err
 	}
 	v := &View{rules: r, home: int(dir.Fd()), dir: top, close: func() { dir.Close() }}
+	if err := standInOf(ctx).takeOver(v); err != nil {
+		return nil, err
+	}
 	if err := checkOwnDir(v); err != nil {
 		return nil, err
 	}

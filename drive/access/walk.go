@@ -123,7 +123,7 @@ func (w *walk) permissionError(has right) error {
 }
 
 func (w *walk) descend(p place, literal bool) error {
-	fd, err := openat(p, unix.O_PATH|unix.O_DIRECTORY, 0)
+	fd, err := openat(w.redirect(p), unix.O_PATH|unix.O_DIRECTORY, 0)
 	if err == unix.ENOENT && w.create != nil && literal {
 		if p.right < write || !w.reaches(p.path) {
 			return unix.EACCES

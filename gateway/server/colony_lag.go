@@ -40,5 +40,9 @@ func awaitClosing(ctx context.Context, nodeDir string, before, now []registry.En
 func hasYetToClose(gate spec.Gate, s spec.Site) bool {
 	var open spec.GateNote
 	since := gate.Opened(&open)
-	return !since.IsZero() && open.Release != s.Release && !open.StaysOpen(s.SumOfGuards())
+	if !since.IsZero() && open.Release != s.Release && !open.StaysOpen(s.SumOfGuards()) {
+		return true
+	}
+	var standIn spec.GateNote
+	return !gate.StandIn().Opened(&standIn).IsZero() && standIn.Static != s.StaticRules()
 }

@@ -59,3 +59,27 @@ func TestTheSitesOfAReleaseWaitForTheGateToClose(t *testing.T) {
 		})
 	}
 }
+
+func TestOtherRulesWaitForTheStandInToClose(t *testing.T) {
+	open := spec.Site{Name: "shop.test", Root: "/apps/shop", Release: spec.Release{App: "shop", Number: 2}}
+	guarded := open
+	guarded.Login = []string{"anna"}
+	gate := spec.GateOf(t.TempDir(), "shop")
+	if err := gate.StandIn().Open(spec.GateNote{Static: guarded.StaticRules()}); err != nil {
+		t.Fatal(err)
+	}
+	if hasYetToClose(gate, guarded) || !hasYetToClose(gate, open) {
+		t.Error("only the site without the login must wait")
+	}
+}
+
+func TestASiteIsNotDownWhileASnapshotStandsIn(t *testing.T) {
+	gate := spec.GateOf(t.TempDir(), "shop")
+	h := &health{closed: time.Now().Add(-spec.GateHoldLimit)}
+	if err := gate.StandIn().Open(spec.GateNote{}); err != nil {
+		t.Fatal(err)
+	}
+	if h.noteClosed(gate); h.fault != nil || !h.holdsVisitors() {
+		t.Errorf("its health is %+v", h)
+	}
+}

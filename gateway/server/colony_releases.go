@@ -126,7 +126,7 @@ func (h *health) checkGate(t target) (open bool) {
 	fresh := time.Since(now.since).Abs() < freshFor || time.Since(h.admitted) < freshFor
 	h.changing = now.since.IsZero() || now.trying || fresh || now.release != t.release
 	if now.since.IsZero() {
-		h.noteClosed()
+		h.noteClosed(spec.Gate(t.add.Gate))
 		return false
 	}
 	h.closed = time.Time{}
@@ -140,9 +140,9 @@ func (h *health) checkGate(t target) (open bool) {
 	return true
 }
 
-func (h *health) noteClosed() {
+func (h *health) noteClosed(gate spec.Gate) {
 	switch {
-	case h.closed.IsZero():
+	case h.closed.IsZero(), !gate.StandIn().Opened(&spec.GateNote{}).IsZero(): // nobody has waited yet
 		h.closed = time.Now()
 	case time.Since(h.closed) >= spec.GateHoldLimit: // visitors get errors from now on
 		h.note(errClosed)

@@ -14,7 +14,8 @@
 // holds a shared flock on it. That lock is local, since the colony fences a process that loses one
 // of its locks. Each daemon takes these steps:
 //
-//  1. It closes the gate, and drains the running requests for up to 20 s.
+//  1. It closes the gate, and drains the running requests for up to 20 s. A static site's visitors
+//     go on to a snapshot, by the gate NAME.stand-in, until the files are installed.
 //  2. It stops the application's PHP-FPM, and reports that the gate is closed.
 //  3. It waits up to 30 s until all machines that are up have reported the same.
 //  4. It installs the files and starts a new PHP-FPM. A service's runner instead stops the service,

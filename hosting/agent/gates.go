@@ -39,7 +39,7 @@ type AppPools interface {
 type Gates struct {
 	NodeDir  string
 	Reporter *spec.Reporter
-	// Colony's Call must also reach hosting.machines, service.list and change.admit.
+	// Colony's Call must also reach hosting.machines, service.list, snapshot.ls and change.admit.
 	Colony registry.Client
 	Pools  AppPools // nil if the machine can run none
 	// Install gives the directory of an application its release, unless its sites name another one.
@@ -59,6 +59,7 @@ type wanted struct {
 	uid     uint32 // of its FPM
 	service bool
 	guards  string // spec.Site.SumOfGuards
+	static  spec.StaticRules
 }
 
 // Run returns when ctx ends, and leaves the gates as they are.
@@ -118,7 +119,7 @@ func listWanted(ctx context.Context, colony registry.Client) (map[string]wanted,
 		if unread != nil || app == "" || s.Check() != nil || e.Modified.Before(stored[app]) {
 			continue
 		}
-		all[app], stored[app] = wanted{s.Release, s.UID, s.Follow != "", s.SumOfGuards()}, e.Modified
+		all[app], stored[app] = wanted{s.Release, s.UID, s.Follow != "", s.SumOfGuards(), s.StaticRules()}, e.Modified
 	}
 	return all, err
 }

@@ -67,6 +67,7 @@ func (p *passage) note(problem *spec.Problem) {
 }
 
 func (p *passage) run(ctx context.Context) {
+	_ = p.gate.CloseStandIn() // of a passage that was cut off; each request checks it in any case
 	var open spec.GateNote
 	switch {
 	case p.gate.Opened(&open).IsZero():
@@ -78,6 +79,8 @@ func (p *passage) run(ctx context.Context) {
 	case open.StaysOpen(p.guards):
 		p.replaceBeside(ctx)
 		return
+	default:
+		p.openStandIn(ctx, open)
 	}
 	p.tell(spec.GateDraining)
 	p.drain(ctx)
@@ -97,7 +100,7 @@ func (p *passage) run(ctx context.Context) {
 		await(ctx, p.serviceAnswers)
 	default:
 		awaitMachines(ctx, p.Colony, p.mayInstall)
-		p.insist(ctx, func() error { return p.Install(ctx, p.release, p.uid) })
+		p.install(ctx)
 		p.startPool(ctx)
 	}
 	loading, cancel := context.WithTimeout(ctx, loadLimit)

@@ -18,6 +18,7 @@ import (
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/registry/registrytest"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/filesystem/snapshot"
 	"github.com/honeyant/honeyant/hosting/failover"
 	"github.com/honeyant/honeyant/hosting/forward"
 )
@@ -34,6 +35,7 @@ type colony struct {
 	leaderless bool
 	board      string // the service's state
 	copies     *spec.Copies
+	snapshots  []snapshot.Snapshot
 }
 
 type gateMachine struct {
@@ -115,7 +117,7 @@ func (c *colony) machines() (all []spec.Machine) {
 
 func (c *colony) call(ctx context.Context, method string, params, result any) error {
 	c.mu.Lock()
-	leaderless, state, copies := c.leaderless, c.board, c.copies
+	leaderless, state, copies, snapshots := c.leaderless, c.board, c.copies, c.snapshots
 	c.mu.Unlock()
 	switch {
 	case leaderless:
@@ -126,6 +128,8 @@ func (c *colony) call(ctx context.Context, method string, params, result any) er
 		*result.(*[]api.ServiceStatus) = []api.ServiceStatus{{Path: "/apps/shop", Node: "0", State: state, Copies: copies}}
 	case method == "service.copies":
 		*result.(*forward.Targets) = forward.Targets{Release: copies.Served}
+	case method == "snapshot.ls":
+		*result.(*[]snapshot.Snapshot) = snapshots
 	case method == "change.admit":
 		*result.(*bool) = c.admit(params.(spec.Release))
 	default:

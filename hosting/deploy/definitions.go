@@ -29,7 +29,7 @@ func (a *Application) definitions(named spec.Release, appSpec *spec.AppSpec, uid
 	}
 	for _, name := range appSpec.Sites {
 		s := site(named, appSpec, uid)
-		s.Name, s.SiteOptions = name, appSpec.Options
+		s.Name = name
 		s.Internal = appSpec.Internal && s.TLS()
 		r.Sites = append(r.Sites, s)
 	}
@@ -47,7 +47,7 @@ func dropped(live spec.LiveApp, appSpec *spec.AppSpec) []spec.Site {
 
 func site(named spec.Release, appSpec *spec.AppSpec, uid uint32) spec.Site {
 	dir := spec.AppDir(named.App)
-	s := spec.Site{Release: named}
+	s := spec.Site{Release: named, SiteOptions: appSpec.Options}
 	switch appSpec.Kind {
 	case spec.StaticApp:
 		s.Root, s.Private = path.Join(dir, appSpec.Public), appSpec.Private

@@ -31,17 +31,37 @@ const (
 	turnPace = 2 * time.Second
 	// maxLost is how many restores may begin whose result the leader no longer knows.
 	maxLost = 10
+	// standInDeadline is how long a deploy of static files waits for its snapshot.
+	standInDeadline = 30 * time.Second
 )
 
 var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
 
-// snapshot saves the data from before a release. Static files and a first release have none.
+// snapshot saves the data from before a release. A first release has none, and static files have
+// only saveStandIn.
 func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error {
 	if r.Previous == 0 || r.Spec.Kind == spec.StaticApp {
 		return nil
 	}
 	a.Say("Taking a snapshot of its data...")
 	return a.saveData(ctx, r.Number)
+}
+
+// saveStandIn takes the snapshot that a static site's visitors get during the install. It comes
+// last, so that it lacks the fewest writes of jobs. Without it, visitors only wait.
+func saveStandIn(ctx context.Context, a *Application, next *spec.ReleaseRecord) {
+	if next.Spec.Kind != spec.StaticApp || len(a.Live.Sites) == 0 || a.Live.Release.Files == next.Files {
+		return
+	}
+	rules := site(next.Named(), &next.Spec, a.App.UID).StaticRules()
+	if rules == (spec.StaticRules{}) || rules != a.Live.Sites[0].StaticRules() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, standInDeadline)
+	defer cancel()
+	if err := a.takeSnapshot(ctx, a.Dir(), spec.FilesSnapshot(a.App.Name, next.Number)); err != nil {
+		a.Say("Visitors wait while the files change, because the colony has taken no snapshot to serve meanwhile.")
+	}
 }
 
 func (a *Application) saveData(ctx context.Context, number int) error {

@@ -81,7 +81,6 @@ func WithPublished(ctx context.Context, a *Application, paths []string) (*spec.R
 // keepHidden takes from the spec of a rollback what its target did not publish.
 func keepHidden(a *Application, s *spec.AppSpec, target *spec.ReleaseRecord) {
 	earlier := site(spec.Release{}, &target.Spec, 0)
-	earlier.SiteOptions = target.Spec.Options
 	wasPublished := earlier.Rule().Publishes
 	var kept, closed []string
 	for _, p := range s.Options.Publish {

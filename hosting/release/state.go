@@ -10,12 +10,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/honeyant/honeyant/api/manifest"
@@ -24,7 +22,7 @@ import (
 const (
 	// StateFile has a line with the sum of the installed release, and then its manifest. During an
 	// Install, that line is empty, and several manifests follow. The last line has the paths.
-	StateFile = ".release"
+	StateFile = manifest.StateFile
 	// stagingDir has what is about to be renamed into place.
 	stagingDir = ".release.new"
 	// maxState bounds what is read of a file that the application could replace.
@@ -43,11 +41,7 @@ func Installed(dir *os.Root) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	line, err := bufio.NewReader(io.LimitReader(f, 100)).ReadString('\n')
-	if err == io.EOF {
-		return "", nil
-	}
-	return strings.TrimSpace(line), err
+	return manifest.ReadInstalled(f)
 }
 
 // openRegular waits for no FIFO that the application has put in a file's place.
