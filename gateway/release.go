@@ -69,6 +69,7 @@ func (m *releaseModule) serveBehind(enter entering, w http.ResponseWriter, r *ht
 		note, _, _ := held.note("") // a gate always has one
 		frozen, end, ok := access.WithStandIn(ctx, note)
 		if !ok {
+			_ = m.Gate.CloseStandIn() // so that the site's health counts the wait
 			return m.serveBehind(m.Gate.Enter, w, r, next)
 		}
 		defer end()

@@ -31,12 +31,15 @@ func installHalf(t *testing.T) halfInstalled {
 	h.frozen = phpFiles(t, mount+"/.snapshots/app.shop.2"+dir, map[string]string{
 		".release": "first\n", "dist/index.html": "old", "dist/gone/a.html": "old", "shared/a.css": "old",
 		"dist/relative.css": "->../shared/a.css", "dist/absolute.css": "->" + h.live + "/shared/a.css",
+		"dist/package.json": `{"scripts": {"start": "node server.js"}}`, "dist/server.js": `require("./config.js")`, "dist/config.js": "old",
+		"dist/downloads": "->../shared", "shared/a.zip": "old",
 		"dist/denied/a.html": "old", "dist/denied/.htaccess": "Require all denied",
 		"dist/.env": "old", "dist/site.zip": "old", "dist/drive/a.html": "old", ".private/a.html": "old", "dist/own.html": "->../.private/a.html",
 	})
 	note := spec.GateNote{Release: spec.Release{App: "shop", Files: "first"}, Static: spec.StaticRules{Root: dir + "/dist"}, Snapshot: "app.shop.2"}
 	check(t, gate.StandIn().Open(note))
 	h.site = server.Source{Root: h.live + "/dist", Gate: string(gate), AppDir: h.live}
+	h.site.Publish = []string{"downloads"}
 	h.url = loadFlags(t, h.site)
 	return h
 }
@@ -45,8 +48,8 @@ func TestASnapshotStandsInDuringAnInstall(t *testing.T) {
 	h := installHalf(t)
 	access.SetClaims(h.mount, []spec.Claim{{Dir: "/apps/shop/dist", Deployed: true}, {Dir: "/apps/shop/dist/drive", Use: spec.ForDrive}})
 	t.Cleanup(func() { access.SetClaims(h.mount, nil) })
-	answers(t, h.site, h.url, "index.html gone/a.html relative.css absolute.css", "old")
-	answers(t, h.site, h.url, "added.html .env site.zip drive/a.html own.html", "404")
+	answers(t, h.site, h.url, "index.html gone/a.html relative.css absolute.css downloads/a.zip", "old")
+	answers(t, h.site, h.url, "added.html .env site.zip server.js config.js drive/a.html own.html", "404")
 	answers(t, h.site, h.url, "denied/a.html", "403")
 
 	check(t, spec.Gate(h.site.Gate).Open(spec.GateNote{}))
@@ -77,6 +80,9 @@ func TestVisitorsWaitIfASnapshotCannotStandIn(t *testing.T) {
 			check(t, spec.Gate(h.site.Gate).Open(spec.GateNote{}))
 			if got := <-answered; got != "new" {
 				t.Errorf("it gives %q", got)
+			}
+			if !spec.Gate(h.site.Gate).StandIn().Opened(&spec.GateNote{}).IsZero() {
+				t.Error("the stand-in is still open")
 			}
 		})
 	}

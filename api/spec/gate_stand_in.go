@@ -9,6 +9,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 )
 
 const standInSuffix = ".stand-in"
@@ -24,23 +26,34 @@ func (g Gate) EnterOrStandIn(ctx context.Context) (pass *os.File, waited bool, _
 	return enter(ctx, g, g.StandIn())
 }
 
-// IsStandIn reports whether a request has passed that gate.
+// IsStandIn reports whether a request has passed the gate of StandIn.
 func (g Gate) IsStandIn(pass *os.File) bool { return pass.Name() == string(g.StandIn()) }
 
-// StaticRules stand for all that decides which files of a static site a visitor gets. A snapshot
-// is served only under the rules that its release has had.
+// StaticRules stand for all that decides who gets which files of a static application. A snapshot
+// is served only under the rules that its release has had. The zero value allows none.
 type StaticRules struct {
 	Root string `json:"root"` // see Site
-	Sum  string `json:"sum"`  // of the other settings
+	Sums string `json:"sums"` // one for each site, with its name and its settings
 }
 
-// StaticRules returns the zero value for any other site, and for one with its own Caddyfile lines.
-// Those may look at the live directory.
-func (s Site) StaticRules() StaticRules {
-	if s.Root == "" || len(s.Caddy) > 0 {
-		return StaticRules{}
+// RulesOf takes the sites of an application. Caddyfile lines rule a snapshot out, since they may
+// look at the live directory.
+func RulesOf(sites ...Site) (rules StaticRules) {
+	var sums []string
+	for _, s := range sites {
+		if s.Root == "" || s.Root != sites[0].Root || len(s.Caddy) > 0 {
+			return StaticRules{}
+		}
+		s.Release = Release{}
+		text, _ := json.Marshal(s) // strings and numbers cannot fail
+		rules.Root, sums = s.Root, append(sums, fmt.Sprintf("%.16x", sha256.Sum256(text)))
 	}
-	s.Name, s.Internal, s.Release = "", false, Release{}
-	text, _ := json.Marshal(s) // strings and numbers cannot fail
-	return StaticRules{Root: s.Root, Sum: fmt.Sprintf("%.16x", sha256.Sum256(text))}
+	slices.Sort(sums)
+	rules.Sums = strings.Join(sums, " ")
+	return rules
+}
+
+// Cover reports whether a site is one of those with the rules.
+func (r StaticRules) Cover(s Site) bool {
+	return slices.Contains(strings.Fields(r.Sums), RulesOf(s).Sums)
 }

@@ -32,7 +32,7 @@ type GateNote struct {
 	Earlier string `json:"earlier,omitempty"`
 	// Guards is Site.SumOfGuards of a release in copies.
 	Guards string `json:"guards,omitempty"`
-	// Static is Site.StaticRules. Snapshot is set only at a Gate.StandIn, and has the release.
+	// These are set only at a Gate.StandIn. The snapshot has the release.
 	Static   StaticRules `json:"static,omitzero"`
 	Snapshot string      `json:"snapshot,omitempty"`
 }

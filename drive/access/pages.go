@@ -116,8 +116,8 @@ func (r *rules) publishesThroughLink(name, p string) bool {
 		if !private.Covers(published, name) {
 			return false
 		}
-		target, err := filepath.EvalSymlinks(join(r.top, published))
-		return err == nil && within(p, target)
+		target, err := filepath.EvalSymlinks(r.standIn.locate(join(r.top, published)))
+		return err == nil && (within(p, target) || within(r.standIn.locate(p), target))
 	})
 }
 

@@ -40,7 +40,7 @@ func isProgramFile(v *View, name string) (bool, error) {
 	if known.state == state && time.Since(known.read) < programLife {
 		return known.files[name], nil
 	}
-	top, err := os.OpenRoot(v.top)
+	top, err := os.OpenRoot(v.standIn.locate(v.top))
 	if err != nil {
 		return false, err
 	}

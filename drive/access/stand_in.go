@@ -19,8 +19,8 @@ import (
 
 // standIn has two directories of a snapshot.
 type standIn struct {
-	app, top *os.File
-	liveTop  string
+	app, top         *os.File
+	liveApp, liveTop string
 }
 
 type standInKey struct{}
@@ -56,7 +56,7 @@ func WithStandIn(ctx context.Context, note spec.GateNote) (_ context.Context, en
 		app.Close()
 		top.Close()
 	}
-	return context.WithValue(ctx, standInKey{}, &standIn{app, top, join(live, public)}), end, true
+	return context.WithValue(ctx, standInKey{}, &standIn{app, top, live, join(live, public)}), end, true
 }
 
 // installedIn waits for no FIFO that the application has put in the file's place.
@@ -80,6 +80,18 @@ func FilesOf(ctx context.Context, root string) string {
 		return s.top.Name()
 	}
 	return root
+}
+
+// locate returns where the snapshot has a real path, for a call that takes no descriptor. s may be
+// nil.
+func (s *standIn) locate(p string) string {
+	if s == nil {
+		return p
+	}
+	if rest, isInside := below(p, s.liveApp); isInside {
+		return join(s.app.Name(), rest)
+	}
+	return p
 }
 
 // takeOver makes a view of the live directory one of the snapshot. s may be nil.

@@ -44,5 +44,5 @@ func hasYetToClose(gate spec.Gate, s spec.Site) bool {
 		return true
 	}
 	var standIn spec.GateNote
-	return !gate.StandIn().Opened(&standIn).IsZero() && standIn.Static != s.StaticRules()
+	return !gate.StandIn().Opened(&standIn).IsZero() && !standIn.Static.Cover(s)
 }

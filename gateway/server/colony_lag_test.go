@@ -65,11 +65,13 @@ func TestOtherRulesWaitForTheStandInToClose(t *testing.T) {
 	guarded := open
 	guarded.Login = []string{"anna"}
 	gate := spec.GateOf(t.TempDir(), "shop")
-	if err := gate.StandIn().Open(spec.GateNote{Static: guarded.StaticRules()}); err != nil {
+	if err := gate.StandIn().Open(spec.GateNote{Static: spec.RulesOf(guarded)}); err != nil {
 		t.Fatal(err)
 	}
-	if hasYetToClose(gate, guarded) || !hasYetToClose(gate, open) {
-		t.Error("only the site without the login must wait")
+	renamed := guarded
+	renamed.Name = "public.test"
+	if hasYetToClose(gate, guarded) || !hasYetToClose(gate, open) || !hasYetToClose(gate, renamed) {
+		t.Error("only the site without the login and the new name must wait")
 	}
 }
 

@@ -111,25 +111,34 @@ func (k *Gates) follow(whole, period context.Context) {
 // so the last one that it has stored counts.
 func listWanted(ctx context.Context, colony registry.Client) (map[string]wanted, error) {
 	entries, err := colony.List(ctx, registry.Sites)
-	all, stored := map[string]wanted{}, map[string]time.Time{}
+	last, stored, sites := map[string]spec.Site{}, map[string]time.Time{}, map[string][]spec.Site{}
 	for _, e := range entries {
 		var s spec.Site
 		unread := json.Unmarshal(e.Value, &s)
 		app := s.Release.App
-		if unread != nil || app == "" || s.Check() != nil || e.Modified.Before(stored[app]) {
+		if unread != nil || app == "" || s.Check() != nil {
 			continue
 		}
-		all[app], stored[app] = wanted{s.Release, s.UID, s.Follow != "", s.SumOfGuards(), s.StaticRules()}, e.Modified
+		sites[app] = append(sites[app], s)
+		if !e.Modified.Before(stored[app]) {
+			last[app], stored[app] = s, e.Modified
+		}
+	}
+	all := map[string]wanted{}
+	for app, s := range last {
+		all[app] = wanted{s.Release, s.UID, s.Follow != "", s.SumOfGuards(), spec.RulesOf(sites[app]...)}
 	}
 	return all, err
 }
 
 // keep has a passage for each of these applications, and no other gate.
 func (k *Gates) keep(ctx context.Context, all map[string]wanted) {
+	before := map[string]wanted{}
 	for app, p := range k.passages {
 		if all[app] == p.wanted {
 			continue
 		}
+		before[app] = p.wanted
 		p.stop()
 		delete(k.passages, app)
 		if all[app] == (wanted{}) {
@@ -142,7 +151,7 @@ func (k *Gates) keep(ctx context.Context, all map[string]wanted) {
 	k.removeOthers(all)
 	for app, w := range all {
 		if k.passages[app] == nil {
-			k.passages[app] = k.begin(ctx, w)
+			k.passages[app] = k.begin(ctx, w, before[app])
 		}
 	}
 }

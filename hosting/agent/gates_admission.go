@@ -44,7 +44,7 @@ func (p *passage) open(ctx context.Context) {
 
 // gateNote names no pages if the release's record is lost: that must not keep a site closed.
 func (p *passage) gateNote(ctx context.Context) (spec.GateNote, error) {
-	note := spec.GateNote{Release: p.release, Guards: p.guards, Static: p.static}
+	note := spec.GateNote{Release: p.release, Guards: p.guards}
 	r, err := spec.LoadRelease(ctx, p.Colony, p.release.App, p.release.Number)
 	if err == nil {
 		note.Checks, note.Fronts = r.Spec.Checks, r.Fronts

@@ -37,15 +37,16 @@ const (
 type passage struct {
 	*Gates
 	wanted
-	gate  spec.Gate
-	state spec.GateState
-	stop  func() // returns once it has ended
+	before wanted // of the passage that this one replaces, if there is one
+	gate   spec.Gate
+	state  spec.GateState
+	stop   func() // returns once it has ended
 }
 
-func (k *Gates) begin(ctx context.Context, w wanted) *passage {
+func (k *Gates) begin(ctx context.Context, w, before wanted) *passage {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
-	p := &passage{Gates: k, wanted: w, gate: spec.GateOf(k.NodeDir, w.release.App)}
+	p := &passage{Gates: k, wanted: w, before: before, gate: spec.GateOf(k.NodeDir, w.release.App)}
 	p.stop = func() {
 		cancel()
 		<-ended

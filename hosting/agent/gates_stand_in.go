@@ -16,14 +16,16 @@ import (
 // standInDeadline bounds the question for the snapshot, which delays the closing of the gate.
 const standInDeadline = time.Second
 
-// openStandIn takes the note of the gate that is about to close.
+// openStandIn precedes the closing of the gate with this note. It does nothing unless the sites
+// stay as they are, and the deploy has taken its snapshot.
 func (p *passage) openStandIn(ctx context.Context, earlier spec.GateNote) {
-	if p.static == (spec.StaticRules{}) || earlier.Static != p.static || p.release.Paused || p.release.Number <= earlier.Number {
+	keepsRules := p.static != (spec.StaticRules{}) && p.before.static == p.static && p.before.release == earlier.Release
+	if !keepsRules || p.release.Paused || p.release.Number <= earlier.Number {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, standInDeadline)
 	defer cancel()
-	earlier.Snapshot = spec.FilesSnapshot(p.release.App, p.release.Number)
+	earlier.Static, earlier.Snapshot = p.static, spec.FilesSnapshot(p.release.App, p.release.Number)
 	var all []snapshot.Snapshot
 	err := snapshot.LsMethod.Query(ctx, p.Colony.Call, &all)
 	if slices.ContainsFunc(all, func(s snapshot.Snapshot) bool { return s.Name == earlier.Snapshot && s.State == snapshot.Ready }) {

@@ -67,3 +67,12 @@ func TestAStandInNeedsItsSnapshotAndTheSameRules(t *testing.T) {
 		c.standsIn("")
 	})
 }
+
+func TestANewNameGetsNoStandIn(t *testing.T) {
+	play(t, func(c *colony) {
+		c.beginInstall(snapshot.Ready, spec.SiteOptions{}, spec.SiteOptions{})
+		c.put("sites/public.test", spec.Site{Name: "public.test", Root: "/apps/shop", Release: numbered(2)})
+		c.after(time.Second, "files 1, 0/, 0/")
+		c.standsIn("")
+	})
+}

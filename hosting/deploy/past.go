@@ -37,8 +37,8 @@ const (
 
 var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
 
-// snapshot saves the data from before a release. A first release has none, and static files have
-// only saveStandIn.
+// snapshot saves the data from before a release. A first release has none. For static files, see
+// saveStandIn.
 func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error {
 	if r.Previous == 0 || r.Spec.Kind == spec.StaticApp {
 		return nil
@@ -50,11 +50,11 @@ func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error
 // saveStandIn takes the snapshot that a static site's visitors get during the install. It comes
 // last, so that it lacks the fewest writes of jobs. Without it, visitors only wait.
 func saveStandIn(ctx context.Context, a *Application, next *spec.ReleaseRecord) {
-	if next.Spec.Kind != spec.StaticApp || len(a.Live.Sites) == 0 || a.Live.Release.Files == next.Files {
+	if next.Spec.Kind != spec.StaticApp || a.Live.Release.Files == next.Files {
 		return
 	}
-	rules := site(next.Named(), &next.Spec, a.App.UID).StaticRules()
-	if rules == (spec.StaticRules{}) || rules != a.Live.Sites[0].StaticRules() {
+	rules := spec.RulesOf(a.definitions(next.Named(), &next.Spec, a.App.UID).Sites...)
+	if rules == (spec.StaticRules{}) || rules != spec.RulesOf(a.Live.Sites...) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, standInDeadline)

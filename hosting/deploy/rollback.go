@@ -56,7 +56,7 @@ func (a *Application) Rollback(ctx context.Context, w RollbackTarget, how contro
 		return Outcome{}, err
 	}
 	wasRestore := slices.ContainsFunc(releases, func(r spec.ReleaseRecord) bool { return r.Number == undone && r.Restored })
-	if !w.Data || next.Spec.Kind == spec.StaticApp && !wasRestore { // only a restore saves static files
+	if !w.Data || next.Spec.Kind == spec.StaticApp && !wasRestore { // only a restore is sure to save static files
 		back.settleCopies(ctx, next, "")
 		back.warnOfKept(next.Files)
 		tellOfMigratedFiles(a, next)
