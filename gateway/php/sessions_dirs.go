@@ -14,6 +14,7 @@ import (
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/internal/fsutil"
 	"github.com/honeyant/honeyant/internal/host/phpfpm"
+	"github.com/honeyant/honeyant/internal/host/proc"
 )
 
 const (
@@ -69,7 +70,7 @@ func openOwn(in int, name string) (int, error) {
 	case int(stat.Uid) != os.Geteuid() || stat.Mode&0o022 != 0:
 		err = errForeign
 	case stat.Mode&passMode != passMode:
-		err = fsutil.RetryEINTR(func() error { return unix.Fchmod(fd, stat.Mode|passMode) })
+		err = fsutil.RetryEINTR(func() error { return unix.Chmod(proc.Self.FD(fd), stat.Mode|passMode) })
 	}
 	if err != nil {
 		unix.Close(fd)
@@ -168,21 +169,20 @@ func makeApart(all int, name string, top *os.File, fpm string) error {
 
 func give(dir int, user unix.Stat_t, mode uint32) error {
 	if os.Geteuid() == 0 {
-		err := fsutil.RetryEINTR(func() error { return unix.Fchown(dir, int(user.Uid), int(user.Gid)) })
+		err := fsutil.RetryEINTR(func() error { return unix.Chown(proc.Self.FD(dir), int(user.Uid), int(user.Gid)) })
 		if err != nil {
 			return err
 		}
 	}
-	return fsutil.RetryEINTR(func() error { return unix.Fchmod(dir, mode) })
+	return fsutil.RetryEINTR(func() error { return unix.Chmod(proc.Self.FD(dir), mode) })
 }
 
 // giveSessions leaves out what others have put there, and what has a name elsewhere.
 func giveSessions(dir int, from uint32, to unix.Stat_t) error {
-	copied, err := unix.FcntlInt(uintptr(dir), unix.F_DUPFD_CLOEXEC, 0)
+	list, err := os.Open(proc.Self.FD(dir))
 	if err != nil {
 		return err
 	}
-	list := os.NewFile(uintptr(copied), sitesDir)
 	defer list.Close()
 	for {
 		names, err := list.Readdirnames(100)
@@ -215,10 +215,11 @@ func giveSession(dir int, name string, from uint32, to unix.Stat_t) error {
 	return unix.Fchownat(fd, "", int(to.Uid), int(to.Gid), unix.AT_EMPTY_PATH)
 }
 
-// openOrMake opens a directory. The mode in its stat has only the permissions and the sticky bit.
+// openOrMake opens a directory with O_PATH, for which a mount gets no request. The mode in its stat
+// has only the permissions and the sticky bit.
 func openOrMake(in int, name string, perm uint32) (fd int, stat unix.Stat_t, err error) {
 	open := func() (err error) {
-		fd, err = unix.Openat(in, name, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+		fd, err = unix.Openat(in, name, unix.O_PATH|unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		return err
 	}
 	err = fsutil.RetryEINTR(open)
