@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
+	"github.com/honeyant/honeyant/hosting/agent"
 	"github.com/honeyant/honeyant/hosting/controller"
 	"github.com/honeyant/honeyant/hosting/source"
 	"github.com/honeyant/honeyant/provision/localcluster"
@@ -186,6 +188,32 @@ func TestReleasesOfAColony(t *testing.T) {
 				return strings.Contains(said.Out, "because the server of its database was removed")
 			})
 		}
+	})
+	run("static from a snapshot", func(t *testing.T, a member) {
+		const url = "http://127.0.0.1:8083/"
+		deploy := func(number int) controller.Request {
+			r := a.store("docs", number, map[string]string{"index.html": fmt.Sprint("page ", number)})
+			return controller.Request{Sites: []spec.Site{{Name: ":8083", Root: "/apps/docs", Release: r}}}
+		}
+		a.try(deploy(1), true, "")
+		second := deploy(2)
+		a.says(0, "app.docs.2", "snapshot", "create", a.Mount+"/apps/docs", "--name", spec.FilesSnapshot("docs", 2))
+		lock, err := os.Open(a.Mount + spec.StoreDir("docs") + "/" + agent.InstallLockFile)
+		check(t, err)
+		check(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+		seen := visitors(t, url, a, b)
+		var deploying sync.WaitGroup
+		defer deploying.Wait()
+		defer lock.Close()
+		deploying.Go(func() { a.try(second, true, "") })
+		for _, m := range []member{a, b} {
+			a.Colony.Until(time.Minute, "a closed gate", func() bool { return spec.GateOf(m.Dir, "docs").Opened(&spec.GateNote{}).IsZero() })
+			if page, state := m.visit(url), m.visit(url+".release"); page != "page 1 200" || !strings.HasSuffix(state, " 404") {
+				t.Errorf("during the install, %s gives %q and %q", m.Name, page, state)
+			}
+		}
+		check(t, lock.Close())
+		onlyAnswers(t, seen("page 2 200"), "page 1 200", "page 2 200")
 	})
 	run("service", func(t *testing.T, a member) {
 		deploy := func(number, port int) controller.Request {
