@@ -77,7 +77,7 @@ func saveAndPrepare(ctx context.Context, a *Application, next *spec.ReleaseRecor
 	if err := a.prepareFiles(ctx, next); err != nil { // they would only swell the snapshot
 		return fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}
-	saveStandIn(ctx, a, next)
+	saveStaticFiles(ctx, a, next)
 	return nil
 }
 

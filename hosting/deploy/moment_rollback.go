@@ -77,7 +77,10 @@ func (a wayBack) settleOn(ctx context.Context, m moment, releases []spec.Release
 	if err != nil {
 		return nil, err
 	}
-	code := fmt.Sprintf("release %d, with its command", then.Number)
+	code := fmt.Sprint("release ", then.Number)
+	if then.Spec.Kind != spec.StaticApp {
+		code += ", with its command"
+	}
 	cause := spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: then.Number, DataOf: m.files.time.UTC()}
 	if !isKept {
 		cause.BackTo = 0

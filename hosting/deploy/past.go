@@ -31,14 +31,14 @@ const (
 	turnPace = 2 * time.Second
 	// maxLost is how many restores may begin whose result the leader no longer knows.
 	maxLost = 10
-	// standInDeadline is how long a deploy of static files waits for its snapshot.
-	standInDeadline = 30 * time.Second
+	// staticSnapshotDeadline is how long a deploy of static files waits for its snapshot.
+	staticSnapshotDeadline = 30 * time.Second
 )
 
 var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
 
 // snapshot saves the data from before a release. A first release has none. For static files, see
-// saveStandIn.
+// saveStaticFiles.
 func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error {
 	if r.Previous == 0 || r.Spec.Kind == spec.StaticApp {
 		return nil
@@ -47,20 +47,17 @@ func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error
 	return a.saveData(ctx, r.Number)
 }
 
-// saveStandIn takes the snapshot that a static site's visitors get during the install. It comes
-// last, so that it lacks the fewest writes of jobs. Without it, visitors only wait.
-func saveStandIn(ctx context.Context, a *Application, next *spec.ReleaseRecord) {
-	if next.Spec.Kind != spec.StaticApp || a.Live.Release.Files == next.Files {
+// saveStaticFiles takes the snapshot that also serves their visitors during the install. It comes
+// last, so that it lacks the fewest writes of jobs. No program can spoil the data of static files,
+// so a deploy goes on without it.
+func saveStaticFiles(ctx context.Context, a *Application, next *spec.ReleaseRecord) {
+	if next.Previous == 0 || next.Spec.Kind != spec.StaticApp {
 		return
 	}
-	rules := spec.RulesOf(a.definitions(next.Named(), &next.Spec, a.App.UID).Sites...)
-	if rules == (spec.StaticRules{}) || rules != spec.RulesOf(a.Live.Sites...) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, standInDeadline)
+	ctx, cancel := context.WithTimeout(ctx, staticSnapshotDeadline)
 	defer cancel()
-	if err := a.takeSnapshot(ctx, a.Dir(), spec.FilesSnapshot(a.App.Name, next.Number)); err != nil {
-		a.Say("Visitors wait while the files change, because the colony has taken no snapshot to serve meanwhile.")
+	if err := a.saveData(ctx, next.Number); err != nil {
+		a.Say("The colony has taken no snapshot of its files, so visitors wait while they change.")
 	}
 }
 

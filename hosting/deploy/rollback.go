@@ -6,7 +6,6 @@ package deploy
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/filesystem/snapshot"
@@ -55,8 +54,7 @@ func (a *Application) Rollback(ctx context.Context, w RollbackTarget, how contro
 	if err != nil {
 		return Outcome{}, err
 	}
-	wasRestore := slices.ContainsFunc(releases, func(r spec.ReleaseRecord) bool { return r.Number == undone && r.Restored })
-	if !w.Data || next.Spec.Kind == spec.StaticApp && !wasRestore { // only a restore is sure to save static files
+	if !w.Data {
 		back.settleCopies(ctx, next, "")
 		back.warnOfKept(next.Files)
 		tellOfMigratedFiles(a, next)
