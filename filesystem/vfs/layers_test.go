@@ -24,7 +24,7 @@ var layers = map[string][][]string{
 		{"names", "lock lock_order lock_pace lock_pages lock_wait wal_index"},
 	},
 	"metacache": {
-		{"options ops inodes put", "refusals"},
+		{"options ops inodes put", "refusals", "recent"},
 		{"invalidate", "hitrate cached"},
 		{"runs", "batch", "usage pace", "removals", "record journal order pass ledger request"},
 		{"held opening"},
