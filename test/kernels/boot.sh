@@ -61,7 +61,9 @@ echo o >/proc/sysrq-trigger
 sleep 10
 END
 chmod +x "$work/init"
-timeout "${LIMIT:-900}" "$home/usr/bin/linux.uml" mem="${MEMORY:-2G}" ubd0="$work/disk" root=/dev/root rootfstype=hostfs rootflags=/ rw \
+# The kernel and its programs wake each other at each system call. On one processor that is four times quicker.
+processor=$(cut -d' ' -f39 /proc/self/stat)
+timeout "${LIMIT:-900}" taskset -c "$processor" "$home/usr/bin/linux.uml" mem="${MEMORY:-2G}" ubd0="$work/disk" root=/dev/root rootfstype=hostfs rootflags=/ rw \
   init="$work/init" ${DEVICES:+"$DEVICES"} quiet con=null con0=fd:0,fd:1 </dev/null 2>/dev/null || true # its own status says nothing
 if [ ! -e "$work/begun" ]; then
   echo "boot.sh: Linux $version does not start here" >&2
