@@ -48,7 +48,10 @@ type logStore struct {
 
 // openLogStore opens the log in dir.
 func openLogStore(dir string, o *Options, halt func(error)) (*logStore, error) {
-	db, err := pebblekv.Open(dir, pebblekv.Options{WAL: true, CacheBytes: 1 << 20, MemtableBytes: uint64(o.Limits.LogMemtable), FS: o.FS, Log: o.Log, Strict: !o.salvage})
+	db, err := pebblekv.Open(dir, pebblekv.Options{
+		WAL: true, Strict: !o.salvage, ApartFrom: []byte{prefixStable},
+		CacheBytes: 1 << 20, MemtableBytes: uint64(o.Limits.LogMemtable), FS: o.FS, Log: o.Log,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -31,34 +31,8 @@ import (
 	"github.com/honeyant/honeyant/internal/worker"
 )
 
-// Defaults of Options: the metadata row of the memory table (rule 37).
-const (
-	DefaultCacheBytes    = 4 << 20
-	DefaultMemtableBytes = 2 << 20
-)
-
 // closeDeadline bounds how long Close waits for a database whose disk failed.
 const closeDeadline = 5 * time.Second
-
-// Options of a DB. The zero value means the documented defaults.
-type Options struct {
-	CacheBytes    int64  // block cache; DefaultCacheBytes if 0
-	MemtableBytes uint64 // of each of two memtables; DefaultMemtableBytes if 0
-	// WAL keeps a write-ahead log, so that ApplySync can make single batches durable.
-	WAL bool
-	// Strict, with WAL, syncs each batch before it writes the next. Open can then tell damage near
-	// the end of the log from a torn write (P4).
-	Strict bool
-	// Brief suits a checkpoint that is open for a moment: opening it reads no tables, and compacts
-	// only when that is urgent.
-	Brief bool
-	// ReadOnly opens a database that exists, and writes nothing to it.
-	ReadOnly bool
-	// Owner, if set, is told the error that makes the database fail. It must not block.
-	Owner interface{ DatabaseFailed(error) }
-	FS    vfs.FS       // the real disk if nil
-	Log   *slog.Logger // slog.Default if nil
-}
 
 // DB is a kv.DB on disk. Safe for concurrent use.
 type DB struct {
@@ -126,36 +100,6 @@ func (d *DB) abandon(opened <-chan error) {
 		}
 	case <-time.After(closeDeadline):
 	}
-}
-
-func (d *DB) pebbleOptions(o Options) *pebble.Options {
-	p := &pebble.Options{
-		CacheSize:                   cmp.Or(o.CacheBytes, DefaultCacheBytes),
-		MemTableSize:                cmp.Or(o.MemtableBytes, DefaultMemtableBytes),
-		MemTableStopWritesThreshold: 2,
-		FS:                          d.disk,
-		DisableWAL:                  !o.WAL,
-		FormatMajorVersion:          formats[0].pebble, // a database that has a later one keeps it
-		CompactionConcurrencyRange:  func() (int, int) { return 1, 1 },
-		MaxOpenFiles:                256,
-		L0CompactionThreshold:       2,
-		LBaseMaxBytes:               16 << 20,
-		Logger:                      d.fault,
-		EventListener:               d.fault.listener(),
-	}
-	if p.ReadOnly = o.ReadOnly; o.Brief {
-		p.DisableTableStats, p.L0CompactionThreshold = true, 8
-	}
-	// Pebble takes the memory of its memtables out of the block cache, of which nothing was left.
-	p.CacheSize += int64(p.MemTableSize) * int64(p.MemTableStopWritesThreshold)
-	// The default scheduler wakes ten times a second in case the allowed concurrency has grown.
-	// Ours is constant, and this one differs in nothing else.
-	p.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
-	p.EnsureDefaults()
-	for i := range p.Levels {
-		p.Levels[i].FilterPolicy = smallFilters{10}
-	}
-	return p
 }
 
 // Dir returns where the database lives.
