@@ -65,7 +65,8 @@ func openLogStore(dir string, o *Options, halt func(error)) (*logStore, error) {
 	return s, nil
 }
 
-// load finds the first and the last entry and adds up their sizes.
+// load finds the first and the last entry and adds up their sizes. It also reads the stable values,
+// since damage that Get meets would block the start for ever.
 func (s *logStore) load() error {
 	var fault error
 	next := uint64(0)
@@ -86,7 +87,8 @@ func (s *logStore) load() error {
 		return true
 	})
 	s.grown = s.bytes
-	return errors.Join(err, fault)
+	unreadable := s.db.Scan([]byte{prefixStable}, []byte{prefixStable + 1}, func(_, _ []byte) bool { return true })
+	return errors.Join(err, fault, unreadable)
 }
 
 func entryKey(index uint64) []byte {

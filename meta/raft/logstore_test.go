@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -11,6 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	hraft "github.com/hashicorp/raft"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/internal/kv/kvtest"
 	"github.com/honeyant/honeyant/internal/seedtest"
 )
 
@@ -23,6 +27,31 @@ func openTestLog(t *testing.T, fs vfs.FS) *logStore {
 		t.Fatal(err)
 	}
 	return s
+}
+
+// Entries and stable values have separate tables. Damage in either fails the start at once.
+func TestALogWithADamagedTableDoesNotOpen(t *testing.T) {
+	for damaged := range 2 {
+		disk := vfs.NewMem()
+		s := openTestLog(t, disk)
+		err := errors.Join(s.StoreLog(&hraft.Log{Index: 1, Term: 1}), s.SetUint64(incarnationKey, 1), s.close())
+		tables, unlisted := disk.List("log")
+		tables = slices.DeleteFunc(tables, func(name string) bool { return !strings.HasSuffix(name, ".sst") })
+		if err != nil || unlisted != nil || len(tables) != 2 {
+			t.Fatal(tables, err, unlisted)
+		}
+		slices.Sort(tables)
+		kvtest.FlipBitAt(t, disk, "log/"+tables[damaged], 1)
+		o := Options{Dir: "d", Self: 1, FS: disk}
+		_ = o.check() // the FSM is not needed here
+		s, err = openLogStore("log", &o, func(err error) { t.Errorf("halted: %v", err) })
+		if err == nil {
+			s.close()
+		}
+		if !errors.Is(err, honeyant.Corrupt) {
+			t.Errorf("with damage in %s: %v", tables[damaged], err)
+		}
+	}
 }
 
 // The log against a model: appends, overwritten and trimmed ends, gaps behind a snapshot,

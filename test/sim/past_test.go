@@ -87,8 +87,18 @@ func aside(h *sim.Host) string {
 	return strings.Join(list, " ")
 }
 
+// oldestTable is a pattern for flipIn, which otherwise takes the newest file.
+const oldestTable = "the oldest *.sst"
+
 func flipIn(c *sim.Cluster, h *sim.Host, dir, pattern string) {
 	c.TB.Helper()
+	if pattern == oldestTable {
+		names, err := h.Disk.Files().List(h.Dir() + "/" + dir)
+		if err != nil {
+			c.TB.Fatal(err)
+		}
+		pattern = slices.Min(slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".sst") }))
+	}
 	kvtest.FlipBit(c.TB, h.Disk.Files(), h.Dir()+"/"+dir, pattern)
 }
 
@@ -215,7 +225,8 @@ func TestDamagedVoterIsRefilled(t *testing.T) {
 	}{
 		{"pointer of the state", "meta", "CURRENT", "meta.damaged"},
 		{"state gone", "meta", "", ""},
-		{"table of the log", "raft/log", "*.sst", both},
+		{"table of the log", "raft/log", oldestTable, both},
+		{"table of the stable values", "raft/log", "*.sst", both},
 		{"log gone", "raft", "", both},
 	} {
 		t.Run(d.name, func(t *testing.T) {
