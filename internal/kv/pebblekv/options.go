@@ -15,6 +15,10 @@ const (
 	DefaultMemtableBytes = 2 << 20
 )
 
+// stallDepth is the number of overlapping flushes at which writes wait for compaction. Pebble ranks
+// L0 by its depth over l0Threshold, so a lower one could be reached while other levels go first.
+const stallDepth = 24
+
 // Options of a DB. The zero value means the documented defaults.
 type Options struct {
 	CacheBytes    int64  // block cache; DefaultCacheBytes if 0
@@ -49,6 +53,7 @@ func (d *DB) pebbleOptions(o Options) *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 1 },
 		MaxOpenFiles:                256,
 		L0CompactionThreshold:       o.l0Threshold(),
+		L0StopWritesThreshold:       stallDepth,
 		LBaseMaxBytes:               16 << 20,
 		ReadOnly:                    o.ReadOnly,
 		DisableTableStats:           o.Brief,
@@ -72,9 +77,9 @@ func (d *DB) pebbleOptions(o Options) *pebble.Options {
 func (o Options) l0Threshold() int {
 	switch {
 	case o.Brief:
-		return 12 // the most that Pebble takes without a higher limit for stalls
+		return stallDepth // the most that Pebble takes
 	case o.WAL:
-		return 2 // the entries of a log do not overlap, and must give their space back at once
+		return 2 // Raft's entries do not overlap, and must give their space back at once
 	default:
 		return 8 // each flush of metadata spans all tables, so each compaction rewrites the base level
 	}
