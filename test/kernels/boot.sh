@@ -13,8 +13,8 @@ case $version in
 6.1) suite=bookworm ;;
 *) echo "boot.sh: no Linux $version here: say 5.10 or 6.1" >&2; exit 2 ;;
 esac
-for tool in apt-get mkfs.ext4 ip insmod; do
-  command -v $tool >/dev/null || { echo "boot.sh: $tool is missing: apt-get install e2fsprogs iproute2 kmod" >&2; exit 2; }
+for tool in apt-get mkfs.ext4 ip insmod taskset; do
+  command -v $tool >/dev/null || { echo "boot.sh: $tool is missing: apt-get install e2fsprogs iproute2 kmod util-linux" >&2; exit 2; }
 done
 kernels=${CACHE:-$(cd "$(dirname "$0")/../.." && pwd)/bin/kernels}
 home=$kernels/$version
