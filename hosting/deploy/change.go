@@ -70,14 +70,21 @@ func (a *Application) Try(ctx context.Context, next *spec.ReleaseRecord, how con
 	return a.run(ctx, next, next.Named(), how)
 }
 
+// saveAndPrepare takes the snapshot first, since the prepared files would only swell it. That of
+// static files comes last: it serves their visitors, who should miss the fewest writes of jobs.
 func saveAndPrepare(ctx context.Context, a *Application, next *spec.ReleaseRecord) error {
-	if err := a.snapshot(ctx, next); err != nil {
-		return err
+	isStatic := next.Spec.Kind == spec.StaticApp
+	if !isStatic {
+		if err := a.snapshot(ctx, next); err != nil {
+			return err
+		}
 	}
-	if err := a.prepareFiles(ctx, next); err != nil { // they would only swell the snapshot
+	if err := a.prepareFiles(ctx, next); err != nil {
 		return fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}
-	saveStaticFiles(ctx, a, next)
+	if isStatic {
+		return a.snapshot(ctx, next)
+	}
 	return nil
 }
 

@@ -31,34 +31,18 @@ const (
 	turnPace = 2 * time.Second
 	// maxLost is how many restores may begin whose result the leader no longer knows.
 	maxLost = 10
-	// staticSnapshotDeadline is how long a deploy of static files waits for its snapshot.
-	staticSnapshotDeadline = 30 * time.Second
 )
 
 var errIncomplete = errors.New("cannot be restored whole; see: honeyant fsck")
 
-// snapshot saves the data from before a release. A first release has none. For static files, see
-// saveStaticFiles.
+// snapshot saves the data from before a release. A first release has none. The deploy must not go
+// on after an error: the leader could still make that snapshot, with data from after the release.
 func (a *Application) snapshot(ctx context.Context, r *spec.ReleaseRecord) error {
-	if r.Previous == 0 || r.Spec.Kind == spec.StaticApp {
+	if r.Previous == 0 {
 		return nil
 	}
 	a.Say("Taking a snapshot of its data...")
 	return a.saveData(ctx, r.Number)
-}
-
-// saveStaticFiles takes the snapshot that also serves their visitors during the install. It comes
-// last, so that it lacks the fewest writes of jobs. No program can spoil the data of static files,
-// so a deploy goes on without it.
-func saveStaticFiles(ctx context.Context, a *Application, next *spec.ReleaseRecord) {
-	if next.Previous == 0 || next.Spec.Kind != spec.StaticApp {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, staticSnapshotDeadline)
-	defer cancel()
-	if err := a.saveData(ctx, next.Number); err != nil {
-		a.Say("The colony has taken no snapshot of its files, so visitors wait while they change.")
-	}
 }
 
 func (a *Application) saveData(ctx context.Context, number int) error {

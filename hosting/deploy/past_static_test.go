@@ -2,11 +2,16 @@ package deploy
 
 import (
 	"errors"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/honeyant/honeyant"
+	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/source"
+	"github.com/honeyant/honeyant/internal/feature"
 )
 
 func TestTheDataOfStaticFilesGoBackOrTheRollbackIsRefused(t *testing.T) {
@@ -28,5 +33,43 @@ func TestTheDataOfStaticFilesGoBackOrTheRollbackIsRefused(t *testing.T) {
 			t.Errorf("without a snapshot: %v", err)
 		}
 		r.runs(4, "index.html=4")
+	})
+}
+
+func TestStaticFilesDoNotChangeWithoutTheirSnapshot(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("index.html=1", source.Request{Sites: php.Sites})
+		r.snapshotError = honeyant.Unavailable
+		if _, err := r.try("index.html=2", again); !errors.Is(err, honeyant.Unavailable) {
+			t.Errorf("the deploy has ended with %v", err)
+		}
+		r.runs(1, "index.html=1")
+	})
+}
+
+func TestRestoredStaticFilesGetTheirUserAndLoseWhatWasPrepared(t *testing.T) {
+	play(t, func(r *rig) {
+		r.Level = feature.ChosenUsers
+		r.deploy("index.html=1 css/style.css=a", source.Request{Sites: php.Sites})
+		r.deploy("index.html=2 css/style.css=a", again)
+
+		// The rig's restore changes nothing. This is what it would bring from the time of root.
+		dir := r.Mount + "/apps/shop"
+		r.write(r.Mount+"/"+honeyant.SnapshotDir+"/app.shop.2/apps/shop", "index.html=1")
+		r.write(dir, ".release.next/sum/index.html=2")
+		r.ok(errors.Join(os.Chown(dir+"/css", 0, 0), os.Chown(dir+"/css/style.css", 0, 0)))
+		_, err := r.rollback(RollbackTarget{Data: true})
+		r.ok(err)
+
+		for _, name := range []string{"/css", "/css/style.css"} {
+			info, err := os.Stat(dir + name)
+			r.ok(err)
+			if owner := spec.OwnerOf(info); owner != spec.FirstOwnUser {
+				t.Errorf("%s belongs to %d", name, owner)
+			}
+		}
+		if _, err := os.Lstat(dir + "/.release.next"); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("the prepared files: %v", err)
+		}
 	})
 }

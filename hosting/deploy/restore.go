@@ -56,7 +56,8 @@ type restoreOrder struct {
 // restore takes an order that only says where the data come from.
 func (a wayBack) restore(ctx context.Context, next *spec.ReleaseRecord, order restoreOrder, databases Databases) (out Outcome, _ error) {
 	earlierFiles := next.Files
-	a.settleCopies(ctx, next, cmp.Or(order.Files, spec.FilesSnapshot(a.App.Name, order.Undone)))
+	order.App = a.App.Name
+	a.settleCopies(ctx, next, order.filesSource())
 	if err := a.keepDotEnv(ctx, next); err != nil {
 		return out, err
 	}
@@ -72,7 +73,7 @@ func (a wayBack) restore(ctx context.Context, next *spec.ReleaseRecord, order re
 	if err := a.number(ctx, next); err != nil {
 		return out, err
 	}
-	order.App, order.Number, order.Directory = next.App, next.Number, inodeOf(a.Dir())
+	order.Number, order.Directory = next.Number, inodeOf(a.Dir())
 	order.Start = a.definitions(next.Named(), &next.Spec, a.App.UID)
 	order.Pause.Hold = siteNames(a.Live)
 	if a.Live.Service != nil {
@@ -233,11 +234,18 @@ func (r *restoration) save(ctx context.Context) (err error) {
 }
 
 func (r *restoration) restoreFiles(ctx context.Context) error {
-	return RestoreSnapshot(ctx, r.Call, r.earlierFiles())
+	if err := RestoreSnapshot(ctx, r.Call, r.earlierFiles()); err != nil {
+		return err
+	}
+	return r.settleStaticFiles(ctx)
+}
+
+func (o restoreOrder) filesSource() string {
+	return cmp.Or(o.Files, spec.FilesSnapshot(o.App, o.Undone))
 }
 
 func (r *restoration) earlierFiles() snapshot.Wanted {
-	w := FromSource(r.Mount, cmp.Or(r.order.Files, spec.FilesSnapshot(r.order.App, r.order.Undone)), spec.AppDir(r.order.App))
+	w := FromSource(r.Mount, r.order.filesSource(), spec.AppDir(r.order.App))
 	w.Replace = true
 	if w.Path != r.Dir() {
 		w.To = r.Dir()

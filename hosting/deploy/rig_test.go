@@ -48,6 +48,7 @@ type rig struct {
 	deployer func(*Application, *spec.ReleaseRecord) (Outcome, error) // instead of Try
 
 	whileServerIsAway func() // at the next drop of a database
+	snapshotError     error  // of each new snapshot
 }
 
 func newRig(t *testing.T) *rig {
@@ -84,6 +85,9 @@ func (r *rig) answer(ctx context.Context, method string, params, result any) err
 		reply = r.change
 	case "snapshot.create":
 		name := params.(snapshot.Request).Name
+		if r.snapshotError != nil {
+			return r.snapshotError
+		}
 		if slices.ContainsFunc(r.snapshots, func(s snapshot.Snapshot) bool { return s.Name == name }) {
 			return honeyant.Exist
 		}

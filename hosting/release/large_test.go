@@ -40,7 +40,7 @@ func (r *rig) anew() { r.Digests, r.step = &Digests{}, nil }
 // endsWith compares the directory with several sets of files, of which the later ones win.
 func (r *rig) endsWith(want ...files) {
 	r.Helper()
-	r.ok(r.discardPrepared())
+	r.ok(r.DiscardPrepared())
 	all := files{}
 	for _, some := range want {
 		maps.Copy(all, some)

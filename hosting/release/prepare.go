@@ -45,7 +45,7 @@ func (p *plan) touched() []string { return append(pathsOf(p.puts), p.removes...)
 // Prepare reads and copies for the next Install of a release, and deletes what was prepared before.
 // It may run beside the application, and beside any Install.
 func (t *Tree) Prepare(ctx context.Context, sum string) error {
-	if err := t.discardPrepared(); err != nil {
+	if err := t.DiscardPrepared(); err != nil {
 		return err
 	}
 	if installed, err := Installed(t.Dir); err != nil || installed == sum {
@@ -65,7 +65,7 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 	}
 	unfinished := unusedName()
 	if err := t.stageNoted(ctx, unfinished, p, sum); err != nil {
-		return errors.Join(err, t.discardPrepared())
+		return errors.Join(err, t.DiscardPrepared())
 	}
 	return t.Dir.Rename(unfinished, t.preparedName(sum))
 }
@@ -97,7 +97,8 @@ func (t *Tree) takePrepared(sum string) *notes {
 	return n
 }
 
-func (t *Tree) discardPrepared() error {
+// DiscardPrepared deletes all that Prepare has staged.
+func (t *Tree) DiscardPrepared() error {
 	info, err := t.Dir.Lstat(nextDir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

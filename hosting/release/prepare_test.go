@@ -67,7 +67,7 @@ func TestAnotherReleaseTakesNothingOfAPreparedOne(t *testing.T) {
 	other["7"] = "other"
 	r.prepare(many("b"))
 	r.deploy(other)
-	r.ok(r.discardPrepared())
+	r.ok(r.DiscardPrepared())
 	r.has(other)
 }
 
@@ -119,7 +119,7 @@ func TestAnInstallBesidePreparationsIsWhole(t *testing.T) {
 		}
 		r.install(sums[mark])
 		others.Wait()
-		r.ok(r.discardPrepared())
+		r.ok(r.DiscardPrepared())
 		r.has(many(mark))
 	}
 	if _, err := r.Dir.Lstat(nextDir); !errors.Is(err, fs.ErrNotExist) {
