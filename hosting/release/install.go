@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/honeyant/honeyant/api/door"
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
 )
@@ -64,7 +65,29 @@ func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error)
 	if err := Durably(t.Dir, func() error { return t.swap(ctx, p, n) }); err != nil {
 		return nil, err
 	}
+	t.clearStaging()
 	return p.kept, t.writeState(sum, map[string][]byte{sum: p.text}, p.outcome())
+}
+
+// clearStaging precedes the last state, since that ends the stand-in of static files: their
+// visitors wait for all that follows it. What this cannot remove is left to the end of the Install.
+func (t *Tree) clearStaging() {
+	staging, err := t.openClosed(stagingDir)
+	if err != nil {
+		return
+	}
+	defer staging.Close()
+	top, err := staging.Open(".")
+	if err != nil {
+		return
+	}
+	defer top.Close()
+	names, _ := top.Readdirnames(0)
+	door.BatchNames(top, func() {
+		for _, name := range names {
+			_ = staging.RemoveAll(name)
+		}
+	})
 }
 
 // stageNow is for an Install that finds no fitting preparation, as when a release is taken back.
