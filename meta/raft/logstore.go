@@ -59,7 +59,11 @@ func openLogStore(dir string, o *Options, halt func(error)) (*logStore, error) {
 		return nil, errors.Join(err, db.Close())
 	}
 	s := &logStore{db: db, writing: syncx.New(1), halt: func(err error) { halt(damaged(err)) }, cache: entryCache{limit: o.Limits.EntryCache}}
-	if err := s.load(); err != nil {
+	err = s.load()
+	if err == nil && !o.salvage { // a scan reads no filter, and a salvage keeps all that it can read
+		err = db.Verify(func(int64) error { return nil })
+	}
+	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return s, nil

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -29,27 +30,33 @@ func openTestLog(t *testing.T, fs vfs.FS) *logStore {
 	return s
 }
 
-// Entries and stable values have separate tables. Damage in either fails the start at once.
+// A read that meets damage blocks, so the start must find it: in entries, stable values and filters.
 func TestALogWithADamagedTableDoesNotOpen(t *testing.T) {
-	for damaged := range 2 {
-		disk := vfs.NewMem()
-		s := openTestLog(t, disk)
-		err := errors.Join(s.StoreLog(&hraft.Log{Index: 1, Term: 1}), s.SetUint64(incarnationKey, 1), s.close())
-		tables, unlisted := disk.List("log")
-		tables = slices.DeleteFunc(tables, func(name string) bool { return !strings.HasSuffix(name, ".sst") })
-		if err != nil || unlisted != nil || len(tables) != 2 {
-			t.Fatal(tables, err, unlisted)
-		}
-		slices.Sort(tables)
-		kvtest.FlipBitAt(t, disk, "log/"+tables[damaged], 1)
-		o := Options{Dir: "d", Self: 1, FS: disk}
-		_ = o.check() // the FSM is not needed here
-		s, err = openLogStore("log", &o, func(err error) { t.Errorf("halted: %v", err) })
-		if err == nil {
-			s.close()
-		}
-		if !errors.Is(err, honeyant.Corrupt) {
-			t.Errorf("with damage in %s: %v", tables[damaged], err)
+	whole := vfs.NewMem()
+	s := openTestLog(t, whole)
+	err := errors.Join(s.StoreLog(&hraft.Log{Index: 1, Term: 1}), s.SetUint64(incarnationKey, 1), s.close())
+	tables, unlisted := whole.List("log")
+	tables = slices.DeleteFunc(tables, func(name string) bool { return !strings.HasSuffix(name, ".sst") })
+	if err != nil || unlisted != nil || len(tables) != 2 {
+		t.Fatal(tables, err, unlisted)
+	}
+	const stride, beforeProperties = 16, 256 // data, filter and index come first
+	for _, table := range tables {
+		for at := int64(1); at < beforeProperties; at += stride {
+			disk := vfs.NewMem()
+			if _, err := vfs.Clone(whole, disk, "log", "log"); err != nil {
+				t.Fatal(err)
+			}
+			kvtest.FlipBitAt(t, disk, "log/"+table, at)
+			o := Options{Dir: "d", Self: 1, FS: disk, Log: slog.New(slog.DiscardHandler)}
+			_ = o.check() // the FSM is not needed here
+			s, err := openLogStore("log", &o, func(err error) { t.Errorf("halted: %v", err) })
+			if err == nil {
+				s.close()
+			}
+			if !errors.Is(err, honeyant.Corrupt) {
+				t.Errorf("with damage at %d of %s: %v", at, table, err)
+			}
 		}
 	}
 }
