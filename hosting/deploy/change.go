@@ -82,10 +82,22 @@ func saveAndPrepare(ctx context.Context, a *Application, next *spec.ReleaseRecor
 	if err := a.prepareFiles(ctx, next); err != nil {
 		return fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}
-	if isStatic {
-		return a.snapshot(ctx, next)
+	if !isStatic {
+		return nil
+	}
+	if err := a.snapshot(ctx, next); err != nil {
+		return errors.Join(err, discardPrepared(a))
 	}
 	return nil
+}
+
+func discardPrepared(a *Application) error {
+	tree, err := a.tree()
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	return tree.DiscardPrepared()
 }
 
 // stage builds and stores a release, and gets its images.

@@ -2,6 +2,7 @@ package deploy
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -40,8 +41,15 @@ func TestStaticFilesDoNotChangeWithoutTheirSnapshot(t *testing.T) {
 	play(t, func(r *rig) {
 		r.deploy("index.html=1", source.Request{Sites: php.Sites})
 		r.snapshotError = honeyant.Unavailable
-		if _, err := r.try("index.html=2", again); !errors.Is(err, honeyant.Unavailable) {
+		many := "index.html=2"
+		for i := range 100 {
+			many += fmt.Sprint(" page", i, ".html=2")
+		}
+		if _, err := r.try(many, again); !errors.Is(err, honeyant.Unavailable) {
 			t.Errorf("the deploy has ended with %v", err)
+		}
+		if _, err := os.Lstat(r.Mount + "/apps/shop/.release.next"); !strings.Contains(r.said, "Preparing") || err == nil {
+			t.Errorf("after %q, the prepared files: %v", r.said, err)
 		}
 		r.runs(1, "index.html=1")
 	})

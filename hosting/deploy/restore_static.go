@@ -20,12 +20,7 @@ func (r *restoration) settleStaticFiles(ctx context.Context) error {
 	if r.App, err = spec.LoadApp(ctx, r.registry(), r.order.App); err != nil {
 		return err
 	}
-	tree, err := r.tree()
-	if err != nil {
-		return err
-	}
-	defer tree.Close()
-	if err := tree.DiscardPrepared(); err != nil || r.App.UID == 0 {
+	if err := discardPrepared(r.Application); err != nil || r.App.UID == 0 {
 		return err
 	}
 	// The restored directory does not tell: if it is closed, it has kept the present owner.
