@@ -1,0 +1,36 @@
+package deploy
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/honeyant/honeyant/hosting/source"
+)
+
+func TestAttemptsThatNeverWentLivePushNoReleaseOut(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("index.html=1", source.Request{Sites: php.Sites})
+		for n := 2; n <= 4; n++ {
+			r.deploy(fmt.Sprint("index.html=", n), again)
+		}
+		r.snapshotError = fmt.Errorf("no room")
+		for range keptReleases {
+			if _, err := r.try("index.html=5", again); err == nil {
+				t.Fatal("the deploy was not refused")
+			}
+		}
+		r.snapshotError = nil
+		r.deploy("index.html=5", again)
+
+		var names []string
+		for _, s := range r.snapshots {
+			names = append(names, s.Name)
+		}
+		if got, want := fmt.Sprint(names), "[app.shop.3 app.shop.4 app.shop.15]"; got != want {
+			t.Errorf("the snapshots are %s, want %s", got, want)
+		}
+		_, err := r.rollback(RollbackTarget{To: 1})
+		r.ok(err)
+		r.runs(16, "index.html=1")
+	})
+}
