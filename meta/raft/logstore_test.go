@@ -30,7 +30,7 @@ func openTestLog(t *testing.T, fs vfs.FS) *logStore {
 	return s
 }
 
-// A read that meets damage blocks, so the start must find it: in entries, stable values and filters.
+// A read that meets damage blocks, so the start must find it in entries, stable values and filters.
 func TestALogWithADamagedTableDoesNotOpen(t *testing.T) {
 	whole := vfs.NewMem()
 	s := openTestLog(t, whole)
