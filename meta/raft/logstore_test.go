@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -33,12 +34,18 @@ func openTestLog(t *testing.T, fs vfs.FS) *logStore {
 // A read that meets damage blocks, so the start must find it in entries, stable values and filters.
 func TestALogWithADamagedTableDoesNotOpen(t *testing.T) {
 	whole := vfs.NewMem()
-	s := openTestLog(t, whole)
-	err := errors.Join(s.StoreLog(&hraft.Log{Index: 1, Term: 1}), s.SetUint64(incarnationKey, 1), s.close())
-	tables, unlisted := whole.List("log")
+	synctest.Test(t, func(t *testing.T) {
+		s := openTestLog(t, whole)
+		err := errors.Join(s.StoreLog(&hraft.Log{Index: 1, Term: 1}), s.SetUint64(incarnationKey, 1), s.db.Flush())
+		synctest.Wait() // or the next start would compact the tables, and so replace a damaged filter
+		if err := errors.Join(err, s.close()); err != nil {
+			t.Fatal(err)
+		}
+	})
+	tables, err := whole.List("log")
 	tables = slices.DeleteFunc(tables, func(name string) bool { return !strings.HasSuffix(name, ".sst") })
-	if err != nil || unlisted != nil || len(tables) != 2 {
-		t.Fatal(tables, err, unlisted)
+	if err != nil || len(tables) != 2 {
+		t.Fatal(tables, err)
 	}
 	const stride, beforeProperties = 16, 256 // data, filter and index come first
 	for _, table := range tables {
