@@ -17,8 +17,13 @@ import (
 	"github.com/honeyant/honeyant/api/manifest"
 )
 
-// piece is how much is sent between calls of Progress.
-const piece = 1 << 20
+const (
+	// piece is how much is sent between calls of Progress.
+	piece = 1 << 20
+	// sendBuffer joins flate's writes of 240 bytes. Each would become a packet of ssh, and sshd takes
+	// seconds to queue a few megabytes of those.
+	sendBuffer = 64 << 10
+)
 
 // ErrNoGreeting means that the other side has ended before it began to receive.
 var ErrNoGreeting = errors.New("the colony has not begun to receive")
@@ -74,8 +79,9 @@ func (s *Sender) send(lines *bufio.Reader) error {
 		}
 		return err
 	}
-	packed, _ := flate.NewWriter(s.To, flate.BestSpeed) // the level is valid
-	if errors.Join(json.NewEncoder(packed).Encode(request), packed.Flush()) != nil {
+	to := bufio.NewWriterSize(s.To, sendBuffer)
+	packed, _ := flate.NewWriter(to, flate.BestSpeed) // the level is valid
+	if errors.Join(json.NewEncoder(packed).Encode(request), packed.Flush(), to.Flush()) != nil {
 		return nil
 	}
 	list, found := s.await(lines, wantPrefix)
@@ -98,7 +104,7 @@ func (s *Sender) send(lines *bufio.Reader) error {
 			return err
 		}
 	}
-	s.isWhole = packed.Close() == nil
+	s.isWhole = errors.Join(packed.Close(), to.Flush()) == nil
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -183,3 +184,30 @@ func TestAnOldReceiverIsDismissedBeforeItsInputEnds(t *testing.T) {
 		}
 	}
 }
+
+// sshd needs seconds for a few megabytes in tiny packets.
+func TestAParcelIsSentInLargeWrites(t *testing.T) {
+	content := make([]byte, piece)
+	random := rand.New(rand.NewPCG(1, 1))
+	for i := range content {
+		content[i] = 'a' + byte(random.IntN(16))
+	}
+	var to countedWrites
+	s := Sender{
+		Request: packed(t, map[string]string{"a": string(content)}), To: &to, Output: io.Discard, Progress: func(int64, int64) {},
+		From: strings.NewReader(greeting + takesCheckout + "\n" + wantPrefix + "[0]\n"),
+	}
+	if err := s.Run(); err != nil || to.bytes < piece/4 || to.writes > 16 {
+		t.Errorf("%d bytes in %d writes: %v", to.bytes, to.writes, err)
+	}
+}
+
+type countedWrites struct{ writes, bytes int }
+
+func (c *countedWrites) Write(p []byte) (int, error) {
+	c.writes++
+	c.bytes += len(p)
+	return len(p), nil
+}
+
+func (*countedWrites) Close() error { return nil }
