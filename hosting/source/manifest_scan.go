@@ -12,9 +12,14 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"unicode/utf8"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/honeyant/honeyant/api/manifest"
 	"github.com/honeyant/honeyant/api/spec"
@@ -54,25 +59,50 @@ func Scan(ctx context.Context, dir string, excluded ...string) (m *manifest.Mani
 			return skip(d)
 		case !utf8.ValidString(name):
 			return fmt.Errorf("the name %q is not UTF-8; rename it, or list it in %s", name, manifest.IgnoreFile)
+		case errors.Is(err, fs.ErrPermission):
+			unread = append(unread, name)
+			return skip(d)
 		case len(m.Entries) == manifest.MaxEntries:
 			return manifest.ErrTooMany
 		}
-		var e manifest.Entry
-		if err == nil {
-			e, err = describe(dir, name, d)
-		}
-		if errors.Is(err, fs.ErrPermission) {
-			unread = append(unread, name)
-			return skip(d)
-		}
-		m.Entries = append(m.Entries, e)
+		m.Entries = append(m.Entries, manifest.Entry{Path: name})
 		return cmp.Or(err, ctx.Err())
 	})
+	if err != nil {
+		return m, left, err
+	}
+	denied, err := describeAll(ctx, dir, m.Entries)
+	m.Entries = slices.DeleteFunc(m.Entries, func(e manifest.Entry) bool { return denied[e.Path] })
 	dropIndexes(m)
+	unread = slices.Compact(slices.Sorted(slices.Values(append(unread, denied.Sorted()...))))
 	if err == nil && unread != nil {
 		err = unread
 	}
 	return m, left, err
+}
+
+// describeAll completes the entries on all processors. It returns those that it may not read.
+func describeAll(ctx context.Context, dir string, entries []manifest.Entry) (denied spec.Paths, _ error) {
+	denied = spec.Paths{}
+	var noting sync.Mutex
+	var taken atomic.Int64
+	group, ctx := errgroup.WithContext(ctx)
+	for range runtime.GOMAXPROCS(0) {
+		group.Go(func() error {
+			for i := taken.Add(1) - 1; i < int64(len(entries)); i = taken.Add(1) - 1 {
+				err := cmp.Or(describe(dir, &entries[i]), ctx.Err())
+				if errors.Is(err, fs.ErrPermission) {
+					noting.Lock()
+					denied[entries[i].Path] = true
+					noting.Unlock()
+				} else if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return denied, group.Wait()
 }
 
 func skip(d fs.DirEntry) error {
@@ -98,31 +128,31 @@ func dropIndexes(m *manifest.Manifest) {
 	m.Entries = slices.DeleteFunc(m.Entries, func(e manifest.Entry) bool { return indexes[e.Path] && e.Sum != "" })
 }
 
-func describe(dir, name string, d fs.DirEntry) (e manifest.Entry, _ error) {
-	info, err := d.Info()
+// describe completes an entry that has only its path.
+func describe(dir string, e *manifest.Entry) error {
+	full := filepath.Join(dir, e.Path)
+	info, err := os.Lstat(full)
 	if err != nil {
-		return e, err
+		return err
 	}
-	e.Path = name
-	full := filepath.Join(dir, name)
-	switch {
-	case d.IsDir():
+	switch info.Mode().Type() {
+	case fs.ModeDir:
 		e.Mode = info.Mode().Perm() | 0o700
-		return e, nil
-	case d.Type() == fs.ModeSymlink:
+		return nil
+	case fs.ModeSymlink:
 		e.Target, err = os.Readlink(full)
 		if err == nil && !utf8.ValidString(e.Target) {
-			err = fmt.Errorf("the target of the link %s is not UTF-8; rename it", name)
+			err = fmt.Errorf("the target of the link %s is not UTF-8; rename it", e.Path)
 		}
-		e.Target = relativeTarget(dir, name, e.Target)
-		return e, err
+		e.Target = relativeTarget(dir, e.Path, e.Target)
+		return err
 	}
 	f, err := os.Open(full)
 	if err != nil {
-		return e, err
+		return err
 	}
 	defer f.Close()
 	e.Mode = info.Mode().Perm() | 0o400
 	e.Sum, e.Size, err = manifest.Digest(f)
-	return e, err
+	return err
 }

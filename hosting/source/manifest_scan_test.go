@@ -1,0 +1,46 @@
+package source
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+func TestAScanNamesWhatItMayNotReadAndHasTheRest(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"a", "closed/b", "listed/c", "listed/inner/d", "open/e", "open/secret"} {
+		full := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(full), 0o755), os.WriteFile(full, []byte(name), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, mode := range map[string]os.FileMode{"..": 0o755, "closed": 0, "listed": 0o444, "open/secret": 0} {
+		if err := os.Chmod(filepath.Join(dir, name), mode); err != nil {
+			t.Fatal(err)
+		}
+		defer os.Chmod(filepath.Join(dir, name), 0o755)
+	}
+	if os.Geteuid() == 0 {
+		const nobody = 65534
+		if err := syscall.Seteuid(nobody); err != nil {
+			t.Fatal(err)
+		}
+		defer syscall.Seteuid(0)
+	}
+
+	m, _, err := Scan(t.Context(), dir)
+	unread, _ := errors.AsType[Unreadable](err)
+	if got, want := fmt.Sprint([]string(unread)), "[closed listed/c listed/inner open/secret]"; got != want {
+		t.Errorf("unreadable: %s, want %s (%v)", got, want, err)
+	}
+	var entries []string
+	for _, e := range m.Entries {
+		entries = append(entries, fmt.Sprint(e.Path, "=", e.Size))
+	}
+	if got, want := fmt.Sprint(entries), "[a=1 closed=0 listed=0 open=0 open/e=6]"; got != want {
+		t.Errorf("entries: %s, want %s", got, want)
+	}
+}
