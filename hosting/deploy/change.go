@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"syscall"
 	"time"
 
 	"github.com/honeyant/honeyant/api/registry"
@@ -81,9 +80,6 @@ func saveAndPrepare(ctx context.Context, a *Application, next *spec.ReleaseRecor
 		}
 	}
 	if err := a.prepareFiles(ctx, next); err != nil {
-		if errors.Is(err, syscall.EDQUOT) {
-			err = fmt.Errorf("%w\nThe quota must hold the changed files twice for a moment; see: honeyant quota ls", err)
-		}
 		return fmt.Errorf("cannot copy the new files, so nothing was changed: %w", err)
 	}
 	if !isStatic {

@@ -39,7 +39,12 @@ func topmost(puts []entry) []string {
 
 // stage makes dir, and returns once the entries are durable in it. So is the work of finish, which
 // may be nil.
-func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry, finish func(staging *os.Root) error) error {
+func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry, finish func(staging *os.Root) error) (err error) {
+	defer func() {
+		if errors.Is(err, syscall.EDQUOT) { // only the text reaches a command on another machine
+			err = fmt.Errorf("%w. The quota must hold the new files beside those that they replace; see: honeyant quota ls", err)
+		}
+	}()
 	if err := t.Dir.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
