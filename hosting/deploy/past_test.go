@@ -2,6 +2,8 @@ package deploy
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/honeyant/honeyant/hosting/source"
@@ -32,5 +34,25 @@ func TestAttemptsThatNeverWentLivePushNoReleaseOut(t *testing.T) {
 		_, err := r.rollback(RollbackTarget{To: 1})
 		r.ok(err)
 		r.runs(16, "index.html=1")
+	})
+}
+
+func TestARollbackOfDataAfterARefusedDeployNamesTheWayBack(t *testing.T) {
+	play(t, func(r *rig) {
+		r.deploy("index.html=1", source.Request{Sites: php.Sites})
+		r.deploy("index.html=2", again)
+		r.snapshotError = fmt.Errorf("no room")
+		r.refuses("index.html=3", again, "no room")
+		r.snapshotError = nil
+
+		_, err := r.rollback(RollbackTarget{Data: true})
+		if err == nil || !strings.HasSuffix(err.Error(), "honeyant app rollback shop --data --before 2") {
+			t.Errorf("the rollback has ended with %v", err)
+		}
+		r.runs(2, "index.html=2")
+		_, err = r.rollback(RollbackTarget{Data: true, Before: 2})
+		if err != nil || !slices.Contains(r.events, "restore app.shop.2") {
+			t.Errorf("%v after %q", err, r.events)
+		}
 	})
 }

@@ -90,7 +90,12 @@ func (a wayBack) settleBefore(ctx context.Context, next *spec.ReleaseRecord, tar
 	if err != nil {
 		return order, err
 	}
-	if found == nil || found.State != snapshot.Ready {
+	isMissing := found == nil || found.State != snapshot.Ready
+	if live := a.Current; isMissing && undone > live.Number && live.Previous != 0 {
+		return order, refusal("release %d has failed, and no snapshot has the data from just before it. "+
+			"To undo the live release with its data: honeyant app rollback %s --data --before %d", undone, a.App.Name, live.Number)
+	}
+	if isMissing {
 		return order, refusal("no snapshot has the data from just before release %d. Leave --data out, or choose another moment with --before or --at; see: honeyant snapshot ls %s", undone, a.Dir())
 	}
 	next.SetCause(spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: target, DataBefore: undone})
