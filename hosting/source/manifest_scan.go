@@ -113,9 +113,10 @@ func skip(d fs.DirEntry) error {
 }
 
 func isLeftOut(name string, d fs.DirEntry) bool {
-	special := d.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0
-	return special || name == EnvFile || path.Base(name) == ".git" || slices.Contains(manifest.Reserved, name)
+	return isSpecial(d.Type()) || name == EnvFile || path.Base(name) == ".git" || slices.Contains(manifest.Reserved, name)
 }
+
+func isSpecial(mode fs.FileMode) bool { return mode.Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 }
 
 // dropIndexes drops the shared memory of SQLite's logs, which each reader changes and none needs.
 func dropIndexes(m *manifest.Manifest) {
@@ -132,6 +133,9 @@ func dropIndexes(m *manifest.Manifest) {
 func describe(dir string, e *manifest.Entry) error {
 	full := filepath.Join(dir, e.Path)
 	info, err := os.Lstat(full)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && isSpecial(info.Mode()) {
+		return fmt.Errorf("%s has gone during the deploy; deploy again, or leave it out with --exclude", e.Path)
+	}
 	if err != nil {
 		return err
 	}

@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/honeyant/honeyant/api/manifest"
 )
 
 func TestAScanNamesWhatItMayNotReadAndHasTheRest(t *testing.T) {
+	defer syscall.Umask(syscall.Umask(0o022))
 	dir := t.TempDir()
 	for _, name := range []string{"a", "closed/b", "listed/c", "listed/inner/d", "open/e", "open/secret"} {
 		full := filepath.Join(dir, name)
@@ -42,5 +46,18 @@ func TestAScanNamesWhatItMayNotReadAndHasTheRest(t *testing.T) {
 	}
 	if got, want := fmt.Sprint(entries), "[a=1 closed=0 listed=0 open=0 open/e=6]"; got != want {
 		t.Errorf("entries: %s, want %s", got, want)
+	}
+}
+
+func TestAFileThatHasGoneSinceItsListingIsNamed(t *testing.T) {
+	dir := t.TempDir()
+	if err := syscall.Mkfifo(filepath.Join(dir, "pipe"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"missing", "pipe"} {
+		_, err := describeAll(t.Context(), dir, []manifest.Entry{{Path: name}})
+		if err == nil || !strings.HasPrefix(err.Error(), name+" has gone during the deploy") {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }

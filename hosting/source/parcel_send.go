@@ -101,6 +101,7 @@ func (s *Sender) send(lines *bufio.Reader) error {
 	}
 	for _, i := range wanted {
 		if sent, err := s.sendFile(packed, entries[i]); !sent {
+			_, _ = packed.Close(), to.Flush() // or the receiver would blame an earlier file
 			return err
 		}
 	}
@@ -146,6 +147,9 @@ func (s *Sender) await(lines *bufio.Reader, prefix string) (rest string, found b
 }
 
 func (s *Sender) sendFile(to io.Writer, e manifest.Entry) (sent bool, _ error) {
+	if e.Size == 0 { // the receiver would not notice a failure
+		return true, nil
+	}
 	f, err := os.Open(filepath.Join(s.Request.contents(), e.Path))
 	if err != nil {
 		return false, err

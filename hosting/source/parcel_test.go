@@ -185,6 +185,32 @@ func TestAnOldReceiverIsDismissedBeforeItsInputEnds(t *testing.T) {
 	}
 }
 
+// The receiver names the first file that is short, which must be the one that has changed.
+func TestAllBeforeAChangedFileArrives(t *testing.T) {
+	for want, change := range map[string]func(path string) error{
+		"firstse": func(path string) error { return os.Truncate(path, 2) },
+		"first":   os.Remove,
+	} {
+		r := packed(t, map[string]string{"a": "first", "b": "second", "c": "third"})
+		if err := change(filepath.Join(r.Source, "b")); err != nil {
+			t.Fatal(err)
+		}
+		said, _ := exchange(t, r, func(from io.Reader, to io.Writer) {
+			in, err := Receive(from, to)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			contents, _ := in.Ask([]int{0, 1, 2})
+			all, err := io.ReadAll(contents)
+			fmt.Fprintln(to, string(all), err)
+		})
+		if said != want+" <nil>\n" {
+			t.Errorf("the receiver has got %q, want %q", said, want)
+		}
+	}
+}
+
 // sshd needs seconds for a few megabytes in tiny packets.
 func TestAParcelIsSentInLargeWrites(t *testing.T) {
 	content := make([]byte, piece)
