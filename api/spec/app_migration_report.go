@@ -203,7 +203,7 @@ func isSettled(ctx context.Context, colony registry.Client, m *MigrationReport, 
 	if current <= m.first() {
 		return current == m.first(), nil
 	}
-	releases, err := registry.ListJSON[ReleaseRecord](ctx, colony, ReleasePrefix(m.App))
+	releases, err := ListReleases(ctx, colony, m.App)
 	if err != nil {
 		return false, err
 	}

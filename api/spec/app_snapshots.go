@@ -35,8 +35,8 @@ func FarSnapshot(app string) string { return "app." + app + ".far" }
 
 // SnapshotsExpired reports whether the data from before r need not stay. Only a deploy ends an
 // earlier deploy's way back.
-func (r *ReleaseRecord) SnapshotsExpired(live *ReleaseRecord) bool {
-	if r.Restored || r.IsDeploy() && !live.IsDeploy() {
+func (r *ReleaseRecord) SnapshotsExpired(live *ReleaseRecord, l Lineage) bool {
+	if r.Restored || r.IsDeploy() && !live.IsDeploy() || l.HasAmongLast(KeptMoments, r.Number) {
 		return false
 	}
 	return r.Number <= min(live.Number-KeptMoments, live.Previous)
@@ -62,5 +62,9 @@ func IsSpentSnapshot(ctx context.Context, colony registry.Client, name string) b
 		return false
 	}
 	live, err := CurrentRelease(ctx, colony, app)
-	return err == nil && r.SnapshotsExpired(&live)
+	if err != nil {
+		return false
+	}
+	kept, err := ListReleases(ctx, colony, app)
+	return err == nil && r.SnapshotsExpired(&live, LineageOf(live.Number, kept))
 }

@@ -70,9 +70,9 @@ func (r *DataRecord) BuiltFor(release Release, arguments string) map[string]stri
 	return fitting.UseOf(release)
 }
 
-// NoteUse stores the images of a release, and forgets those of the oldest. The one that has started
-// last stays too, since a change may be taken back.
-func (r *DataRecord) NoteUse(use ImageUse, pins map[string]PinnedImage) {
+// NoteUse stores the images of a release. For room, it forgets those of releases that have failed,
+// and then of the oldest. The one that has started last stays, since a change may be taken back.
+func (r *DataRecord) NoteUse(use ImageUse, pins map[string]PinnedImage, l Lineage) {
 	for key, pin := range pins {
 		if r.Images[key].Sum != pin.Sum { // else the record may know of an archive by now
 			r.Images[key] = pin
@@ -84,13 +84,16 @@ func (r *DataRecord) NoteUse(use ImageUse, pins map[string]PinnedImage) {
 	r.Uses = slices.DeleteFunc(r.Uses, func(u ImageUse) bool { return u.Number == use.Number })
 	r.Uses = append(r.Uses, use)
 	slices.SortFunc(r.Uses, func(a, b ImageUse) int { return a.Number - b.Number })
+	mayGo := func(u ImageUse) bool { return u.Number != use.Number && u.Number != r.Started.Number }
+	hasFailed := func(u ImageUse) bool { return mayGo(u) && u.Number < use.Number && !slices.Contains(l, u.Number) }
 	for {
 		maps.DeleteFunc(r.Images, func(key string, _ PinnedImage) bool { return !r.uses(key) })
-		oldest := slices.IndexFunc(r.Uses, func(u ImageUse) bool { return u.Number != use.Number && u.Number != r.Started.Number })
+		oldest := slices.IndexFunc(r.Uses, mayGo)
 		if oldest < 0 || len(r.Uses)-oldest <= keptReleases && len(r.Images) <= mostImages {
 			return
 		}
-		r.Uses = slices.Delete(r.Uses, oldest, oldest+1)
+		next := max(oldest, slices.IndexFunc(r.Uses, hasFailed))
+		r.Uses = slices.Delete(r.Uses, next, next+1)
 	}
 }
 

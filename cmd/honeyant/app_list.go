@@ -139,7 +139,7 @@ func listApps(ctx context.Context, call daemonCall, name string) (all []listedAp
 	look, cancel := context.WithTimeout(ctx, lookDeadline)
 	defer cancel()
 	for _, a := range known {
-		releases, err := registry.ListJSON[spec.ReleaseRecord](ctx, colony, spec.ReleasePrefix(a.Name))
+		releases, err := spec.ListReleases(ctx, colony, a.Name)
 		if err != nil {
 			return nil, nil, err
 		}

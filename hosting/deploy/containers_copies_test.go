@@ -13,7 +13,7 @@ import (
 func (r *rig) willBuild(number int, isStateless bool) {
 	r.editData(func(data *spec.DataRecord) {
 		key := string(rune('a' + number))
-		data.NoteUse(spec.ImageUse{Number: number, Images: map[string]string{"web": key}}, map[string]spec.PinnedImage{key: {Sum: key, Stateless: isStateless}})
+		data.NoteUse(spec.ImageUse{Number: number, Images: map[string]string{"web": key}}, map[string]spec.PinnedImage{key: {Sum: key, Stateless: isStateless}}, nil)
 	})
 }
 

@@ -96,7 +96,7 @@ func (a *Application) draft(ctx context.Context, r *source.Request) (*spec.Relea
 		return nil, err
 	}
 	noticeSites(a, &before, r)
-	appSpec, err := completeSpec(before, &offered)
+	appSpec, err := completeSpec(before, &offered, a.IsLive())
 	if err != nil {
 		return nil, err
 	}

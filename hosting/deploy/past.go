@@ -149,23 +149,19 @@ func (a *Application) prune(ctx context.Context, live *spec.ReleaseRecord) error
 	if err != nil {
 		return err
 	}
-	// Attempts that never went live take numbers too, but must not push out the releases that did.
-	line := history(releases).lineOf(live)
-	isAmongLast := func(count int, r *spec.ReleaseRecord) bool {
-		return slices.Contains(line[:min(count, len(line))], r.Number)
-	}
+	lineage := spec.LineageOf(live.Number, releases)
 	var kept []spec.ReleaseRecord
 	for _, r := range releases {
 		if r.IsDeploy() && !live.IsDeploy() {
 			kept = append(kept, r)
 			continue
 		}
-		if r.SnapshotsExpired(live) && !isAmongLast(spec.KeptMoments, &r) {
+		if r.SnapshotsExpired(live, lineage) {
 			if err := a.removeSnapshots(ctx, &r); err != nil {
 				return err
 			}
 		}
-		isRecent := r.Number > live.Number-keptReleases || r.Number >= live.Previous || isAmongLast(keptReleases, &r)
+		isRecent := r.Number > live.Number-keptReleases || r.Number >= live.Previous || lineage.HasAmongLast(keptReleases, r.Number)
 		if isRecent || !live.IsDeploy() && precedesDeploy(releases, r.Number) {
 			kept = append(kept, r)
 		} else if err := a.registry().Put(ctx, spec.ReleaseKey(r.App, r.Number), nil); err != nil {

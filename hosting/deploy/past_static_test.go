@@ -85,8 +85,10 @@ func TestRestoredStaticFilesGetTheirUserAndLoseWhatWasPrepared(t *testing.T) {
 func TestStaticFilesKeepTheirFrontPage(t *testing.T) {
 	play(t, func(r *rig) {
 		r.refuses("about.html=1", source.Request{Sites: php.Sites}, "Say how it runs")
-		r.deploy("index.html=1", source.Request{Sites: php.Sites})
-		r.refuses("about.html=2", again, "has no index.html, so the site would lose its front page")
-		r.runs(1, "index.html=1")
+		r.deploy("index.html=1 broken=1", source.Request{Sites: php.Sites})
+		r.refuses("about.html=1", again, "Say how it runs")
+		r.deploy("index.html=2", source.Request{Sites: php.Sites})
+		r.refuses("about.html=3", again, "has no index.html, so the site would lose its front page")
+		r.runs(2, "index.html=2")
 	})
 }

@@ -39,7 +39,7 @@ func (c *Colony) Belongings(ctx context.Context, name string) (_ *Belongings, er
 		return nil, err
 	}
 	var unread [7]error
-	b.Releases, unread[0] = registry.ListJSON[spec.ReleaseRecord](ctx, colony, spec.ReleasePrefix(name))
+	b.Releases, unread[0] = spec.ListReleases(ctx, colony, name)
 	b.Jobs, unread[1] = registry.ListJSON[spec.Job](ctx, colony, registry.Jobs+name+"/")
 	b.Data, unread[2] = spec.LoadData(ctx, colony, spec.AppDir(name))
 	b.Leftovers, unread[3] = leftovers(c.Mount, spec.AppDir(name))

@@ -90,19 +90,31 @@ func (a wayBack) settleBefore(ctx context.Context, next *spec.ReleaseRecord, tar
 	if err != nil {
 		return order, err
 	}
-	isMissing := found == nil || found.State != snapshot.Ready
-	if live := a.Current; isMissing && undone > live.Number && live.Previous != 0 {
-		return order, refusal("release %d has failed, and no snapshot has the data from just before it. "+
-			"To undo the live release with its data: honeyant app rollback %s --data --before %d", undone, a.App.Name, live.Number)
-	}
-	if isMissing {
-		return order, refusal("no snapshot has the data from just before release %d. Leave --data out, or choose another moment with --before or --at; see: honeyant snapshot ls %s", undone, a.Dir())
+	if found == nil || found.State != snapshot.Ready {
+		return order, a.refuseWithoutSnapshot(ctx, undone)
 	}
 	next.SetCause(spec.ReleaseCause{Kind: spec.RollbackRelease, BackTo: target, DataBefore: undone})
 	next.Restored = true
 	variables := keepVariables(next, a.Current)
 	data := fmt.Sprintf("  data      %s, just before release %d", clock(found.Began), undone)
 	return restoreOrder{Undone: undone, From: found.Began}, confirm(a.question(fmt.Sprint("release ", target), data, variables))
+}
+
+// refuseWithoutSnapshot names the nearest way back past a release that has failed. It does not take
+// that way by itself, since the data may be much older.
+func (a wayBack) refuseWithoutSnapshot(ctx context.Context, undone int) error {
+	missing := fmt.Sprint("no snapshot has the data from just before release ", undone)
+	for number := undone - 1; number >= a.Current.Number; number-- {
+		found, err := a.findSnapshot(ctx, spec.FilesSnapshot(a.App.Name, number))
+		if err != nil {
+			return err
+		}
+		if found != nil && found.State == snapshot.Ready {
+			return refusal("%s, which has failed. For those of %s, just before release %d: honeyant app rollback %s --data --before %[3]d",
+				missing, clock(found.Began), number, a.App.Name)
+		}
+	}
+	return refusal("%s. Leave --data out, or choose another moment with --before or --at; see: honeyant snapshot ls %s", missing, a.Dir())
 }
 
 // question returns the lines that a person must agree to before data go back.

@@ -21,15 +21,6 @@ func (h history) numbered(number int) *spec.ReleaseRecord {
 	return &h[i]
 }
 
-// lineOf returns the numbers of a release and of the kept ones that were live before it, the newest
-// first.
-func (h history) lineOf(r *spec.ReleaseRecord) (numbers []int) {
-	for ; r != nil && !slices.Contains(numbers, r.Number); r = h.numbered(r.Previous) {
-		numbers = append(numbers, r.Number)
-	}
-	return numbers
-}
-
 // follower returns the newest release that has replaced another, or has tried to. It may be 0.
 func (h history) follower(of int) int {
 	for _, r := range slices.Backward(h) {

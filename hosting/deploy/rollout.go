@@ -181,7 +181,7 @@ func (a *Application) load(ctx context.Context) error {
 
 // Releases returns those that are kept, the oldest first.
 func (a *Application) Releases(ctx context.Context) ([]spec.ReleaseRecord, error) {
-	return registry.ListJSON[spec.ReleaseRecord](ctx, a.registry(), spec.ReleasePrefix(a.App.Name))
+	return spec.ListReleases(ctx, a.registry(), a.App.Name)
 }
 
 func (a *Application) needLive() error {

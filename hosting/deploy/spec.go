@@ -37,8 +37,8 @@ func (a *Application) present() (s spec.AppSpec) {
 }
 
 // completeSpec returns what a request makes of the spec before.
-func completeSpec(s spec.AppSpec, r *source.Request) (spec.AppSpec, error) {
-	kind, wasStatic := kindOf(s.Kind, r), s.Kind == spec.StaticApp
+func completeSpec(s spec.AppSpec, r *source.Request, isLive bool) (spec.AppSpec, error) {
+	kind := kindOf(s.Kind, r)
 	if s.Kind != "" && kind != s.Kind {
 		return s, refusal("the application is %s, and cannot become %s; deploy it under another --name", kindNames[s.Kind], kindNames[kind])
 	}
@@ -62,7 +62,7 @@ func completeSpec(s spec.AppSpec, r *source.Request) (spec.AppSpec, error) {
 	if kind == spec.PHPApp && s.Public == "" && !has(r.Manifest, "index.php") && has(r.Manifest, "public/index.php") {
 		s.Public = "public"
 	}
-	return s, cmp.Or(checkBuild(&s), checkSpec(&s, r, wasStatic))
+	return s, cmp.Or(checkBuild(&s), checkSpec(&s, r, isLive))
 }
 
 func kindOf(before spec.AppKind, r *source.Request) spec.AppKind {
@@ -82,13 +82,13 @@ func has(m *manifest.Manifest, name string) bool {
 	return found
 }
 
-func checkSpec(s *spec.AppSpec, r *source.Request, wasStatic bool) error {
+func checkSpec(s *spec.AppSpec, r *source.Request, isLive bool) error {
 	switch {
 	case len(r.Manifest.Entries) == 0:
 		return refusal("%s has no files; build it first", r.Source)
 	case s.Kind == spec.StaticApp && s.Public == "" && has(r.Manifest, "index.php"):
 		return refusal("%s has an index.php; add --php", r.Source)
-	case wasStatic && s.Public == "" && !has(r.Manifest, "index.html"):
+	case s.Kind == spec.StaticApp && s.Public == "" && !has(r.Manifest, "index.html") && isLive:
 		return refusal("%s has no index.html, so the site would lose its front page. Check the directory, or name the one with its pages, such as --public dist", r.Source)
 	case s.Kind == spec.StaticApp && s.Public == "" && !has(r.Manifest, "index.html"):
 		return refusal("%s has no index.html, Dockerfile or compose.yaml. Say how it runs, with --php or -- COMMAND, or name the directory with its pages, such as --public dist", r.Source)

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/honeyant/honeyant/api/manifest"
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 	"github.com/honeyant/honeyant/hosting/release"
@@ -31,8 +32,9 @@ type workshop struct {
 	lone   *compose.AppLine  // only with a Dockerfile
 	output func(line string) // gets that of a build, if it is not for the log
 
-	use  spec.ImageUse
-	pins map[string]spec.PinnedImage
+	use     spec.ImageUse
+	pins    map[string]spec.PinnedImage
+	lineage spec.Lineage
 }
 
 func newWorkshop(s *Service, named spec.Release, r *spec.DataRecord) *workshop {
@@ -130,7 +132,8 @@ func copyEntry(store release.Store, e manifest.Entry, to *os.Root) error {
 
 // pin pulls or builds the images that have no pin yet.
 func (w *workshop) pin(ctx context.Context, config *compose.Config) error {
-	w.use.Arguments = config.Arguments
+	kept, _ := spec.ListReleases(ctx, registry.Client{Call: w.Call}, w.release.App) // else the oldest images go first
+	w.use.Arguments, w.lineage = config.Arguments, spec.LineageOf(w.release.Number, kept)
 	for _, builds := range []bool{true, false} { // a service may use what another builds
 		for _, name := range config.InOrder() {
 			service := config.Services[name]
@@ -163,7 +166,7 @@ func (w *workshop) pin(ctx context.Context, config *compose.Config) error {
 
 // noteBuilt records the images before their release starts.
 func (w *workshop) noteBuilt(r *spec.DataRecord) {
-	r.NoteUse(w.use, w.pins)
+	r.NoteUse(w.use, w.pins, w.lineage)
 	becomeLast(w.Service, r, w.release)
 }
 
@@ -221,7 +224,7 @@ func (w *workshop) choose(ctx context.Context, config *compose.Config) (chosenIm
 	if err == nil {
 		err = w.pin(ctx, config)
 	}
-	c := chosenImages{pins: w.pins, others: map[string]string{}, use: w.use}
+	c := chosenImages{pins: w.pins, others: map[string]string{}, use: w.use, lineage: w.lineage}
 	if err != nil {
 		return c, err
 	}

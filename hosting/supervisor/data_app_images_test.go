@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/honeyant/honeyant/api/registry"
 	"github.com/honeyant/honeyant/api/spec"
 	"github.com/honeyant/honeyant/hosting/compose"
 )
@@ -54,7 +56,7 @@ func TestALostImageIsBuiltAgain(t *testing.T) {
 		w := newWorkshop(&r.Service, r.Release, record)
 		w.line = line
 		check(t, w.pin(ctx, project))
-		record.NoteUse(w.use, w.pins)
+		record.NoteUse(w.use, w.pins, w.lineage)
 		return w.use.Images[named]
 	}
 
@@ -79,5 +81,26 @@ func TestALostImageIsBuiltAgain(t *testing.T) {
 	said = ""
 	if again := chosen(); again != key || said != "" {
 		t.Fatalf("the next start takes %q, and says %q", again, said)
+	}
+}
+
+func TestFailedDeploysLeaveTheImagesOfEarlierReleases(t *testing.T) {
+	const lastGood = 3
+	r, ctx := newRig(t), t.Context()
+	record := &spec.DataRecord{Images: map[string]spec.PinnedImage{}}
+	for n := 1; n <= 15; n++ {
+		release := spec.ReleaseRecord{App: "shop", Number: n, Previous: min(n-1, lastGood), Files: fmt.Sprint(n)}
+		text, _ := json.Marshal(release)
+		check(t, registry.Client{Call: r.Call}.Put(ctx, spec.ReleaseKey("shop", n), text))
+		chosen, err := newWorkshop(&r.Service, release.Named(), record).choose(ctx, &compose.Config{})
+		check(t, err)
+		chosen.note(record, release.Named())
+	}
+	var numbers []int
+	for _, use := range record.Uses {
+		numbers = append(numbers, use.Number)
+	}
+	if got, want := fmt.Sprint(numbers), "[1 2 3 9 10 11 12 13 14 15]"; got != want {
+		t.Errorf("the releases %s have their images, want %s", got, want)
 	}
 }

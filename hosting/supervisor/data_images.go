@@ -112,10 +112,11 @@ func (s *Service) amend(ctx context.Context, key string, pin spec.PinnedImage, e
 
 // chosenImages are those of a start.
 type chosenImages struct {
-	pins   map[string]spec.PinnedImage // by key
-	tags   map[string]string           // by key
-	others map[string]string           // by service, if its own name means another image here
-	use    spec.ImageUse               // of an application
+	pins    map[string]spec.PinnedImage // by key
+	tags    map[string]string           // by key
+	others  map[string]string           // by service, if its own name means another image here
+	use     spec.ImageUse               // of an application
+	lineage spec.Lineage                // the same
 }
 
 // note stores them in the record of a start.
@@ -126,7 +127,7 @@ func (c chosenImages) note(r *spec.DataRecord, named spec.Release) {
 	if c.use.Number == 0 {
 		r.Images, r.Uses = c.pins, nil
 	} else {
-		r.NoteUse(c.use, c.pins)
+		r.NoteUse(c.use, c.pins, c.lineage)
 	}
 	r.Started = named
 }
