@@ -2,6 +2,7 @@ package snapshot_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -26,6 +27,42 @@ func TestReplacingADirectoryKeepsItsQuota(t *testing.T) {
 		time.Sleep(time.Second)
 		if err := r.a.Mkdir("d/more"); !errors.Is(err, honeyant.Quota) {
 			t.Errorf("a second file: %v", err)
+		}
+	})
+}
+
+func TestReplacingRevivesNoSettingThatWasRemoved(t *testing.T) {
+	runAs(t, false, func(t *testing.T, r *rig) {
+		dirs := []string{"d", "d/same", "d/anew", "d/gone"}
+		for _, dir := range dirs {
+			r.ok(r.a.Mkdir(dir))
+			save(t, r.a, dir+"/f", pattern(100, 1))
+			r.do(&meta.SetPolicy{Volume: vol, Ino: r.stat(dir).Ino, Policy: honeyant.Policy{Copies: 3}})
+			r.do(&meta.SetQuota{Volume: vol, Ino: r.stat(dir).Ino, Limit: record.Amount{Files: 100}})
+		}
+		r.create("d", "one")
+		for _, dir := range dirs[:2] {
+			r.do(&meta.SetPolicy{Volume: vol, Ino: r.stat(dir).Ino, Remove: true})
+			r.do(&meta.SetQuota{Volume: vol, Ino: r.stat(dir).Ino})
+		}
+		removeAll(t, r.a, "d/gone")
+		removeAll(t, r.a, "d/anew")
+		r.ok(r.a.Mkdir("d/anew"))
+		r.brings(snapshot.Wanted{Path: "d", Replace: true}, honeyant.Other)
+
+		quotas, err := meta.Do(t.Context(), r.c.Leader.Direct(), &meta.GetQuotas{Volume: vol})
+		r.ok(err)
+		for _, dir := range dirs {
+			ino := r.stat(dir).Ino
+			p, err := meta.Do(t.Context(), r.c.Leader.Direct(), &meta.GetPolicy{Volume: vol, Ino: ino})
+			r.ok(err)
+			if hasPolicy := p.Policy.Copies == 3; hasPolicy != (dir == "d/anew" || dir == "d/gone") {
+				t.Errorf("%s has %d copies", dir, p.Policy.Copies)
+			}
+			hasQuota := slices.ContainsFunc(quotas.Quotas, func(q meta.QuotaState) bool { return q.Dir == ino })
+			if hasQuota != (dir == "d/gone") {
+				t.Errorf("%s has a quota: %t", dir, hasQuota)
+			}
 		}
 	})
 }

@@ -291,15 +291,15 @@ func (k *Manager) cloneTop(ctx context.Context, b *bringing, dir honeyant.Ino, n
 // the tree that it replaces. Of S3 settings it gets only those that both have.
 func (k *Manager) finishClone(ctx context.Context, b *bringing, dir honeyant.Ino, part string) error {
 	next, err := k.lookup(ctx, dir, part)
-	if err == nil {
-		err = k.apply(ctx, b.settings, b.from, next.Ino)
-	}
-	if err == nil && next.IsDir() {
-		err = keepWalls(ctx, k, b, next.Ino)
-	}
 	var replaced honeyant.Ino
 	if err == nil && b.replace {
 		replaced, err = subdirectory(ctx, k, dir, path.Base(b.to))
+	}
+	if err == nil {
+		err = revive(ctx, k, b, replaced, next.Ino)
+	}
+	if err == nil && next.IsDir() {
+		err = keepWalls(ctx, k, b, next.Ino)
 	}
 	if err == nil && next.IsDir() {
 		err = keepS3Settings(ctx, k, b.to, replaced, next.Ino)

@@ -175,6 +175,27 @@ func (k *Manager) apply(ctx context.Context, settings []dirSetting, from string,
 	return nil
 }
 
+// revive gives a restored tree the snapshot's settings, unless a directory that it replaces has its
+// own say. One that was made anew has lost its policy by accident, so that returns. replaced may
+// be 0.
+func revive(ctx context.Context, k *Manager, b *bringing, replaced, tree honeyant.Ino) error {
+	var returning []dirSetting
+	for _, s := range b.settings {
+		var present honeyant.Attr
+		var err error
+		if replaced != 0 && within(s.path, b.from) {
+			present, err = k.walk(ctx, strings.TrimPrefix(s.path, b.from), replaced)
+		}
+		if err != nil && !errors.Is(err, honeyant.NotExist) {
+			return err
+		}
+		if err != nil || !present.IsDir() || s.Policy != nil && present.Ino != s.Dir {
+			returning = append(returning, s)
+		}
+	}
+	return k.apply(ctx, returning, b.from, tree)
+}
+
 // inherit gives a restored tree the settings of the one that it is about to replace.
 func (k *Manager) inherit(ctx context.Context, at string, parent, old, tree honeyant.Ino) error {
 	settings, err := k.settingsAround(ctx, at)
