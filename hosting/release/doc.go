@@ -14,9 +14,9 @@
 // New files first become durable in .release.new, and are then renamed into place. All that an
 // install makes belongs to the application's user.
 //
-// Visitors wait during an install. So from 100 entries or 16 MiB on, Prepare does the slow work
-// while the previous release still serves, in .release.next, which only root can enter. A Compose
-// project gets no such copy, since a container may run as root.
+// Visitors wait during an install. So from 100 entries or 16 MiB on, or if room is short, Prepare
+// does the slow work while the previous release still serves, in .release.next, which only root can
+// enter. A Compose project gets no such copy, since a container may run as root.
 //
 //  1. Prepare reads the old files, and notes the stamp of each with its sum (look.go, notes.go).
 //  2. It stages the new files (stage.go).

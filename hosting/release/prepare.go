@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -22,7 +24,7 @@ const (
 	manyBytes   = 16 << 20
 )
 
-// NeedsPreparation reports whether Prepare may have anything to do. It only compares the manifests.
+// NeedsPreparation reports whether Prepare may have anything to do. It reads none of the files.
 func (t *Tree) NeedsPreparation(sum string) (bool, error) {
 	if _, err := t.Dir.Lstat(nextDir); err == nil {
 		return true, nil
@@ -31,13 +33,28 @@ func (t *Tree) NeedsPreparation(sum string) (bool, error) {
 	return err == nil && p.isMuch(p.names), err
 }
 
+// isMuch is also true for what may not fit. Prepare then fails before anything has stopped.
 func (p *plan) isMuch(names []string) bool {
 	var size int64
 	for _, name := range names {
 		e, _ := p.want(name)
 		size += e.Size
 	}
-	return len(names) >= manyEntries || size >= manyBytes
+	return len(names) >= manyEntries || size >= manyBytes || len(names) > 0 && isNearlyFull(p.dir)
+}
+
+// isNearlyFull reports whether a directory or its quota may lack the room for a small Install.
+func isNearlyFull(root *os.Root) bool {
+	dir, err := root.Open(".")
+	if err != nil { // the Install tells of that
+		return false
+	}
+	defer dir.Close()
+	var room unix.Statfs_t
+	if unix.Fstatfs(int(dir.Fd()), &room) != nil {
+		return false
+	}
+	return room.Bavail*uint64(room.Bsize) < 2*manyBytes || room.Files > 0 && room.Ffree < 2*manyEntries
 }
 
 func (p *plan) touched() []string { return append(pathsOf(p.puts), p.removes...) }

@@ -42,7 +42,7 @@ func topmost(puts []entry) []string {
 func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry, finish func(staging *os.Root) error) (err error) {
 	defer func() {
 		if errors.Is(err, syscall.EDQUOT) { // only the text reaches a command on another machine
-			err = fmt.Errorf("%w. The quota must hold the new files beside those that they replace; see: honeyant quota ls", err)
+			err = fmt.Errorf("%w. Each release needs free room, since it removes the old files last. Raise the quota with: honeyant quota set", err)
 		}
 	}()
 	if err := t.Dir.Mkdir(dir, 0o700); err != nil {
