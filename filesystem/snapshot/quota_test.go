@@ -3,6 +3,7 @@ package snapshot_test
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,7 +49,10 @@ func TestReplacingRevivesNoSettingThatWasRemoved(t *testing.T) {
 		removeAll(t, r.a, "d/gone")
 		removeAll(t, r.a, "d/anew")
 		r.ok(r.a.Mkdir("d/anew"))
-		r.brings(snapshot.Wanted{Path: "d", Replace: true}, honeyant.Other)
+		notes := r.brings(snapshot.Wanted{Path: "d", Replace: true}, honeyant.Other).Notes
+		if len(notes) != 2 || !strings.HasPrefix(notes[0], `"/d/anew" had no policy`) || !strings.HasPrefix(notes[1], `"/d/anew" had a quota`) {
+			t.Errorf("the restore says %q", notes)
+		}
 
 		quotas, err := meta.Do(t.Context(), r.c.Leader.Direct(), &meta.GetQuotas{Volume: vol})
 		r.ok(err)

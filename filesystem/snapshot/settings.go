@@ -175,22 +175,35 @@ func (k *Manager) apply(ctx context.Context, settings []dirSetting, from string,
 	return nil
 }
 
-// revive gives a restored tree the snapshot's settings, unless a directory that it replaces has its
-// own say. One that was made anew has lost its policy by accident, so that returns. replaced may
-// be 0.
+// revive gives a restored tree the snapshot's settings, except where it replaces a directory. One
+// that was made anew may lack its policy by accident, so that returns. replaced may be 0.
 func revive(ctx context.Context, k *Manager, b *bringing, replaced, tree honeyant.Ino) error {
+	if replaced == 0 {
+		return k.apply(ctx, b.settings, b.from, tree)
+	}
+	present, err := k.settingsAround(ctx, b.to)
+	if err != nil {
+		return err
+	}
 	var returning []dirSetting
 	for _, s := range b.settings {
-		var present honeyant.Attr
-		var err error
-		if replaced != 0 && within(s.path, b.from) {
-			present, err = k.walk(ctx, strings.TrimPrefix(s.path, b.from), replaced)
+		if !within(s.path, b.from) {
+			continue
 		}
-		if err != nil && !errors.Is(err, honeyant.NotExist) {
-			return err
-		}
-		if err != nil || !present.IsDir() || s.Policy != nil && present.Ino != s.Dir {
+		below := strings.TrimPrefix(s.path, b.from)
+		dir, err := k.walk(ctx, below, replaced)
+		isInItsPlace := func(p dirSetting) bool { return p.Dir == dir.Ino && (p.Policy == nil) == (s.Policy == nil) }
+		switch {
+		case errors.Is(err, honeyant.NotExist), err == nil && !dir.IsDir():
 			returning = append(returning, s)
+		case err != nil:
+			return err
+		case dir.Ino == s.Dir, slices.ContainsFunc(present, isInItsPlace): // a person has chosen what it has
+		case s.Policy != nil:
+			returning = append(returning, s)
+			k.remark(fmt.Sprintf("%q had no policy, and gets that of the snapshot. See `honeyant policy get`.", path.Join(b.to, below)))
+		default:
+			k.remark(fmt.Sprintf("%q had a quota in the snapshot, and stays without one. See `honeyant quota set`.", path.Join(b.to, below)))
 		}
 	}
 	return k.apply(ctx, returning, b.from, tree)
