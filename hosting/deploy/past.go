@@ -76,13 +76,21 @@ func (c *Colony) takeSnapshot(ctx context.Context, dir, name string) error {
 
 // findSnapshot returns nil if there is none of that name.
 func (c *Colony) findSnapshot(ctx context.Context, name string) (*snapshot.Snapshot, error) {
-	var all []snapshot.Snapshot
+	all, err := c.listSnapshots(ctx)
+	return snapshotNamed(all, name), err
+}
+
+func (c *Colony) listSnapshots(ctx context.Context) (all []snapshot.Snapshot, _ error) {
 	err := snapshot.LsMethod.Query(ctx, controller.Patient(c.Call), &all)
+	return all, err
+}
+
+func snapshotNamed(all []snapshot.Snapshot, name string) *snapshot.Snapshot {
 	i := slices.IndexFunc(all, func(s snapshot.Snapshot) bool { return s.Name == name })
 	if i < 0 {
-		return nil, err
+		return nil
 	}
-	return &all[i], nil
+	return &all[i]
 }
 
 // await has no deadline while the leader answers, like the work that it follows.

@@ -104,12 +104,12 @@ func (a wayBack) settleBefore(ctx context.Context, next *spec.ReleaseRecord, tar
 // that way by itself, since the data may be much older.
 func (a wayBack) refuseWithoutSnapshot(ctx context.Context, undone int) error {
 	missing := fmt.Sprint("no snapshot has the data from just before release ", undone)
+	all, err := a.listSnapshots(ctx)
+	if err != nil {
+		return err
+	}
 	for number := undone - 1; number >= a.Current.Number; number-- {
-		found, err := a.findSnapshot(ctx, spec.FilesSnapshot(a.App.Name, number))
-		if err != nil {
-			return err
-		}
-		if found != nil && found.State == snapshot.Ready {
+		if found := snapshotNamed(all, spec.FilesSnapshot(a.App.Name, number)); found != nil && found.State == snapshot.Ready {
 			return refusal("%s, which has failed. For those of %s, just before release %d: honeyant app rollback %s --data --before %[3]d",
 				missing, clock(found.Began), number, a.App.Name)
 		}
