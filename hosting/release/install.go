@@ -32,7 +32,8 @@ type Tree struct {
 
 // Install gives the directory the files of a release, and returns once they are durable. It returns
 // the paths at which it has kept what the application has written instead.
-func (t *Tree) Install(ctx context.Context, sum string) (kept []string, _ error) {
+func (t *Tree) Install(ctx context.Context, sum string) (kept []string, err error) {
+	defer explainQuota(&err)
 	if installed, err := Installed(t.Dir); err != nil || installed == sum {
 		return nil, err
 	}

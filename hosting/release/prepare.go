@@ -12,8 +12,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -43,25 +41,12 @@ func (p *plan) isMuch(names []string) bool {
 	return len(names) >= manyEntries || size >= manyBytes || len(names) > 0 && isNearlyFull(p.dir)
 }
 
-// isNearlyFull reports whether a directory or its quota may lack the room for a small Install.
-func isNearlyFull(root *os.Root) bool {
-	dir, err := root.Open(".")
-	if err != nil { // the Install tells of that
-		return false
-	}
-	defer dir.Close()
-	var room unix.Statfs_t
-	if unix.Fstatfs(int(dir.Fd()), &room) != nil {
-		return false
-	}
-	return room.Bavail*uint64(room.Bsize) < 2*manyBytes || room.Files > 0 && room.Ffree < 2*manyEntries
-}
-
 func (p *plan) touched() []string { return append(pathsOf(p.puts), p.removes...) }
 
 // Prepare reads and copies for the next Install of a release, and deletes what was prepared before.
 // It may run beside the application, and beside any Install.
-func (t *Tree) Prepare(ctx context.Context, sum string) error {
+func (t *Tree) Prepare(ctx context.Context, sum string) (err error) {
+	defer explainQuota(&err)
 	if err := t.DiscardPrepared(); err != nil {
 		return err
 	}
@@ -72,6 +57,7 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 	if err != nil {
 		return err
 	}
+	manifestSize := len(p.text)
 	p.text = nil // only an Install needs it
 	if err := p.decideAll(); err != nil || !p.isMuch(p.touched()) {
 		return err
@@ -81,17 +67,22 @@ func (t *Tree) Prepare(ctx context.Context, sum string) error {
 		return err
 	}
 	unfinished := unusedName()
-	if err := t.stageNoted(ctx, unfinished, p, sum); err != nil {
+	if err := t.stageNoted(ctx, unfinished, p, sum, manifestSize); err != nil {
 		return errors.Join(err, t.DiscardPrepared())
 	}
 	return t.Dir.Rename(unfinished, t.preparedName(sum))
 }
 
 // stageNoted stages a plan with its notes.
-func (t *Tree) stageNoted(ctx context.Context, dir string, p *plan, sum string) error {
+func (t *Tree) stageNoted(ctx context.Context, dir string, p *plan, sum string, manifestSize int) error {
 	n := notesOf(p.puts)
 	n.Release, n.Returned = sum, p.returned
-	return t.stage(ctx, dir, n, p.puts, func(staging *os.Root) error { return n.write(staging, p.touched(), t.Digests) })
+	return t.stage(ctx, dir, n, p.puts, func(staging *os.Root) error {
+		if err := n.write(staging, p.touched(), t.Digests); err != nil {
+			return err
+		}
+		return t.tryRoomForState(staging, manifestSize)
+	})
 }
 
 func unusedName() string { return nextDir + "/" + rand.Text() }

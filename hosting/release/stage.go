@@ -39,12 +39,7 @@ func topmost(puts []entry) []string {
 
 // stage makes dir, and returns once the entries are durable in it. So is the work of finish, which
 // may be nil.
-func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry, finish func(staging *os.Root) error) (err error) {
-	defer func() {
-		if errors.Is(err, syscall.EDQUOT) { // only the text reaches a command on another machine
-			err = fmt.Errorf("%w. Each release needs free room, since it removes the old files last. Raise the quota with: honeyant quota set", err)
-		}
-	}()
+func (t *Tree) stage(ctx context.Context, dir string, n *notes, entries []entry, finish func(staging *os.Root) error) error {
 	if err := t.Dir.Mkdir(dir, 0o700); err != nil {
 		return err
 	}

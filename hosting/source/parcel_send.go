@@ -20,8 +20,8 @@ import (
 const (
 	// piece is how much is sent between calls of Progress.
 	piece = 1 << 20
-	// sendBuffer joins flate's writes of 240 bytes. Each would become a packet of ssh, and sshd takes
-	// seconds to queue a few megabytes of those.
+	// sendBuffer joins flate's writes of 240 bytes. Each would become a packet of ssh, and sshd
+	// takes seconds to queue a few megabytes of those.
 	sendBuffer = 64 << 10
 )
 

@@ -2,6 +2,8 @@ package release
 
 import (
 	"errors"
+	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"syscall"
@@ -9,10 +11,10 @@ import (
 )
 
 func TestAFullQuotaSaysWhyAReleaseNeedsMoreRoom(t *testing.T) {
-	r := aged(t)
 	for cause, isExplained := range map[error]bool{syscall.EDQUOT: true, syscall.EIO: false} {
-		r.ok(r.Dir.RemoveAll(stagingDir))
-		err := r.stage(t.Context(), stagingDir, notesOf(nil), nil, func(*os.Root) error { return cause })
+		r := newRig(t)
+		r.step = func() error { return cause }
+		_, err := r.Install(t.Context(), r.keep(r.list(files{"a": "1"})))
 		if !errors.Is(err, cause) || strings.Contains(err.Error(), "honeyant quota set") != isExplained {
 			t.Errorf("for %v: %v", cause, err)
 		}
@@ -21,9 +23,16 @@ func TestAFullQuotaSaysWhyAReleaseNeedsMoreRoom(t *testing.T) {
 
 // An Install that fails has already closed the gate, and stopped the program.
 func TestASmallReleaseThatDoesNotFitFailsInItsPreparation(t *testing.T) {
-	for room, next := range map[string]files{
-		"size=1m":      {"a": strings.Repeat("b", 600<<10)},
-		"nr_inodes=12": {"a": "b", "c": "", "d": "", "e": "", "f": "", "g": "", "h": "", "i": "", "j": "", "k": ""},
+	large, longList := files{"a": strings.Repeat("a", 600<<10)}, files{}
+	for i := range 500 {
+		longList[fmt.Sprintf("%0200d", i)] = ""
+	}
+	withOneMore := maps.Clone(longList)
+	withOneMore["a"] = "b"
+	for room, releases := range map[string][2]files{
+		"size=1m":      {large, {"a": strings.Repeat("b", 600<<10)}},
+		"nr_inodes=12": {large, {"a": "b", "c": "", "d": "", "e": "", "f": "", "g": "", "h": "", "i": "", "j": "", "k": ""}},
+		"size=360k":    {longList, withOneMore}, // the file fits, but not both manifests
 	} {
 		r := newRig(t)
 		r.ok(r.Close())
@@ -35,16 +44,16 @@ func TestASmallReleaseThatDoesNotFitFailsInItsPreparation(t *testing.T) {
 		var err error
 		r.Tree, err = Open(r.mount, "shop", 0)
 		r.ok(err)
-		r.deploy(files{"a": strings.Repeat("a", 600<<10)})
+		r.deploy(releases[0])
 
-		sum := r.keep(r.list(next))
+		sum := r.keep(r.list(releases[1]))
 		needed, err := r.NeedsPreparation(sum)
 		r.ok(err)
 		if err := r.Prepare(t.Context(), sum); !needed || !errors.Is(err, syscall.ENOSPC) {
 			t.Errorf("with %s, it needs a preparation: %t, which ends with %v", room, needed, err)
 		}
-		if left, _ := os.ReadDir(dir); len(left) != 2 {
-			t.Errorf("with %s, it leaves %v", room, left)
+		if left, _ := os.ReadDir(dir); len(left) != len(releases[0])+1 {
+			t.Errorf("with %s, it leaves %d entries", room, len(left))
 		}
 	}
 }
