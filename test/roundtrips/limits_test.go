@@ -36,7 +36,7 @@ var limits = map[string]float64{
 	"a log line while B follows the log": 3.3,
 	"300 such lines, in commits":         300,
 
-	"ls -l of logs that A writes, per file": 2,
+	"ls -l of logs that A writes, per file": 1.5,
 	"a second stat of such a log":           3,
 
 	// The program's own work is 0.5 a read.

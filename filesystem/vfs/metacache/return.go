@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/honeyant/honeyant"
 	"github.com/honeyant/honeyant/filesystem/vfs/session"
 	"github.com/honeyant/honeyant/internal/syncx"
@@ -184,12 +186,30 @@ func (rt *returner) unlistLogs(ctx context.Context, inos []honeyant.Ino) {
 	rt.o.UnlistLogs(ctx, held)
 }
 
+// mostCommitting bounds the files for which one return waits at a time.
+const mostCommitting = 64
+
+// commit works on open files side by side. Each may wait for a write that is under way, so the
+// round trips of busy logs would otherwise add up.
 func (rt *returner) commit(ctx context.Context, inos []honeyant.Ino) {
-	for _, ino := range inos {
+	one := func(ino honeyant.Ino) {
 		if err := rt.o.Files.Commit(ctx, ino); err != nil {
 			rt.o.Log.Warn("cannot commit a recalled file", "inode", uint64(ino), "error", err)
 		}
 	}
+	var open errgroup.Group
+	open.SetLimit(mostCommitting)
+	for _, ino := range inos {
+		if len(inos) > 1 && rt.o.Files.IsOpen(ino) {
+			open.Go(func() error {
+				one(ino)
+				return nil
+			})
+		} else {
+			one(ino)
+		}
+	}
+	_ = open.Wait() // it has logged its errors
 }
 
 // idleChildren lists the held files in recalled directories, and marks the unused ones as
