@@ -119,7 +119,7 @@ func (t *Tree) compareWith(sum string, beside func()) (*plan, state, error) {
 	if err != nil {
 		return nil, known, err
 	}
-	p.text = text
+	p.text, p.stateRoom = text, roomForStates(known, text)
 	return p, known, nil
 }
 

@@ -38,6 +38,8 @@ type plan struct {
 	returns  map[string]entry // the same
 	rendered spec.Paths       // a cache of pages that the target replaces; see rendered.go
 
+	stateRoom int // see roomForStates
+
 	names   []string // all that it has looked at
 	removes []string // parents first
 	puts    []entry  // the same

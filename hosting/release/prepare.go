@@ -38,7 +38,7 @@ func (p *plan) isMuch(names []string) bool {
 		e, _ := p.want(name)
 		size += e.Size
 	}
-	return len(names) >= manyEntries || size >= manyBytes || len(names) > 0 && isNearlyFull(p.dir)
+	return len(names) >= manyEntries || size >= manyBytes || len(names) > 0 && p.isNearlyFull()
 }
 
 func (p *plan) touched() []string { return append(pathsOf(p.puts), p.removes...) }
@@ -57,7 +57,6 @@ func (t *Tree) Prepare(ctx context.Context, sum string) (err error) {
 	if err != nil {
 		return err
 	}
-	manifestSize := len(p.text)
 	p.text = nil // only an Install needs it
 	if err := p.decideAll(); err != nil || !p.isMuch(p.touched()) {
 		return err
@@ -67,21 +66,21 @@ func (t *Tree) Prepare(ctx context.Context, sum string) (err error) {
 		return err
 	}
 	unfinished := unusedName()
-	if err := t.stageNoted(ctx, unfinished, p, sum, manifestSize); err != nil {
+	if err := t.stageNoted(ctx, unfinished, p, sum); err != nil {
 		return errors.Join(err, t.DiscardPrepared())
 	}
 	return t.Dir.Rename(unfinished, t.preparedName(sum))
 }
 
 // stageNoted stages a plan with its notes.
-func (t *Tree) stageNoted(ctx context.Context, dir string, p *plan, sum string, manifestSize int) error {
+func (t *Tree) stageNoted(ctx context.Context, dir string, p *plan, sum string) error {
 	n := notesOf(p.puts)
 	n.Release, n.Returned = sum, p.returned
 	return t.stage(ctx, dir, n, p.puts, func(staging *os.Root) error {
 		if err := n.write(staging, p.touched(), t.Digests); err != nil {
 			return err
 		}
-		return t.tryRoomForState(staging, manifestSize)
+		return p.tryRoomForStates(staging)
 	})
 }
 

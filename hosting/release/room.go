@@ -13,9 +13,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isNearlyFull reports whether a directory or its quota may lack the room for a small Install.
-func isNearlyFull(root *os.Root) bool {
-	dir, err := root.Open(".")
+// roomForStates returns by how much the states of an Install swell the directory. The first has all
+// manifests, and the last is written beside it.
+func roomForStates(known state, manifest []byte) int {
+	var earlier int
+	for _, text := range known.texts {
+		earlier += len(text)
+	}
+	return max(earlier, len(manifest)) + len(manifest)
+}
+
+// isNearlyFull reports whether the directory or its quota may lack the room for a small Install.
+func (p *plan) isNearlyFull() bool {
+	dir, err := p.dir.Open(".")
 	if err != nil { // the Install tells of that
 		return false
 	}
@@ -24,22 +34,21 @@ func isNearlyFull(root *os.Root) bool {
 	if unix.Fstatfs(int(dir.Fd()), &room) != nil {
 		return false
 	}
-	return room.Bavail*uint64(room.Bsize) < 2*manyBytes || room.Files > 0 && room.Ffree < 2*manyEntries
+	return room.Bavail*uint64(room.Bsize) < uint64(2*manyBytes+p.stateRoom) || room.Files > 0 && room.Ffree < 2*manyEntries
 }
 
-// tryRoomForState writes as much as an Install adds to the staged files: a state with both
-// manifests. Only a write tells, since statfs may still count files that are deleted.
-func (t *Tree) tryRoomForState(staging *os.Root, manifestSize int) error {
+// tryRoomForStates writes as much as an Install adds to the staged files. Only a write tells, since
+// statfs may still count files that are deleted.
+func (p *plan) tryRoomForStates(staging *os.Root) error {
 	const name = "room"
-	present, err := t.Dir.Lstat(StateFile)
-	if err != nil || !isNearlyFull(t.Dir) { // a first Install stops nothing
+	if !p.isNearlyFull() {
 		return nil
 	}
 	f, err := staging.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(make([]byte, min(present.Size(), maxState)+int64(manifestSize)))
+	_, err = f.Write(make([]byte, p.stateRoom))
 	return errors.Join(cmp.Or(err, f.Sync()), f.Truncate(0), f.Close(), staging.Remove(name))
 }
 

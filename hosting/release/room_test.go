@@ -32,7 +32,8 @@ func TestASmallReleaseThatDoesNotFitFailsInItsPreparation(t *testing.T) {
 	for room, releases := range map[string][2]files{
 		"size=1m":      {large, {"a": strings.Repeat("b", 600<<10)}},
 		"nr_inodes=12": {large, {"a": "b", "c": "", "d": "", "e": "", "f": "", "g": "", "h": "", "i": "", "j": "", "k": ""}},
-		"size=360k":    {longList, withOneMore}, // the file fits, but not both manifests
+		"size=360k":    {longList, withOneMore},   // the file fits, but not both manifests
+		"size=384k":    {{"a": "a"}, withOneMore}, // the first state fits, but not the last beside it
 	} {
 		r := newRig(t)
 		r.ok(r.Close())
