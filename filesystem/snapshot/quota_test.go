@@ -50,7 +50,7 @@ func TestReplacingRevivesNoSettingThatWasRemoved(t *testing.T) {
 		removeAll(t, r.a, "d/anew")
 		r.ok(r.a.Mkdir("d/anew"))
 		notes := r.brings(snapshot.Wanted{Path: "d", Replace: true}, honeyant.Other).Notes
-		if len(notes) != 2 || !strings.HasPrefix(notes[0], `"/d/anew" had no policy`) || !strings.HasPrefix(notes[1], `"/d/anew" had a quota`) {
+		if len(notes) != 2 || !strings.Contains(notes[0], `policy is to apply again to "/d/anew".`) || !strings.Contains(notes[1], `quota does not return to "/d/anew".`) {
 			t.Errorf("the restore says %q", notes)
 		}
 

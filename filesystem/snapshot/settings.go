@@ -186,6 +186,7 @@ func revive(ctx context.Context, k *Manager, b *bringing, replaced, tree honeyan
 		return err
 	}
 	var returning []dirSetting
+	var withPolicy, withoutQuota []string
 	for _, s := range b.settings {
 		if !within(s.path, b.from) {
 			continue
@@ -201,12 +202,26 @@ func revive(ctx context.Context, k *Manager, b *bringing, replaced, tree honeyan
 		case dir.Ino == s.Dir, slices.ContainsFunc(present, isInItsPlace): // a person has chosen what it has
 		case s.Policy != nil:
 			returning = append(returning, s)
-			k.remark(fmt.Sprintf("%q had no policy, and gets that of the snapshot. See `honeyant policy get`.", path.Join(b.to, below)))
+			withPolicy = append(withPolicy, path.Join(b.to, below))
 		default:
-			k.remark(fmt.Sprintf("%q had a quota in the snapshot, and stays without one. See `honeyant quota set`.", path.Join(b.to, below)))
+			withoutQuota = append(withoutQuota, path.Join(b.to, below))
 		}
 	}
+	if withPolicy != nil {
+		k.remark("The snapshot's policy is to apply again to " + someOf(withPolicy) + ". See `honeyant policy get`.")
+	}
+	if withoutQuota != nil {
+		k.remark("The snapshot's quota does not return to " + someOf(withoutQuota) + ". See `honeyant quota set`.")
+	}
 	return k.apply(ctx, returning, b.from, tree)
+}
+
+// someOf names the first of some paths, since a restore has room for only a few remarks.
+func someOf(paths []string) string {
+	if len(paths) == 1 {
+		return fmt.Sprintf("%q", paths[0])
+	}
+	return fmt.Sprintf("%q and %d more", paths[0], len(paths)-1)
 }
 
 // inherit gives a restored tree the settings of the one that it is about to replace.
