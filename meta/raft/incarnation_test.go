@@ -103,6 +103,22 @@ func TestRestartedLeaderWaitsForItsMirror(t *testing.T) {
 	})
 }
 
+// raft may lead, and commit, before the node has heard of that.
+func TestALeaderWaitsForItsMirrorBeforeItKnowsThatItLeads(t *testing.T) {
+	inBubble(t, func(c *cluster) {
+		c.found(1)
+		c.start(2)
+		c.addLearner(2)
+		c.stop(2)
+		one := c.leader().node
+		began := time.Now()
+		defer time.AfterFunc(time.Second, one.ForgetLeading()).Stop()
+		if _, err := one.Propose([]byte("alone"))(); err != nil || time.Since(began) < 8*time.Second {
+			c.t.Errorf("answered after %v without the mirror: %v", time.Since(began), err)
+		}
+	})
+}
+
 // The number is on the disk before the node passes for the only voter, whatever comes between.
 func TestForceSingleKeepsItsNumber(t *testing.T) {
 	inBubble(t, func(c *cluster) {

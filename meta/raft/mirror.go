@@ -106,13 +106,30 @@ func (m *mirror) leading(is bool, term uint64) {
 	m.term = 0
 	if is {
 		m.term = term
-		if m.id == 0 {
-			// Assume a mirror until SetMirror says otherwise. The first replies after a start must
-			// not rest on one machine, because the other may have been promoted meanwhile.
-			m.id = m.n.onlyMirror()
-		}
+		m.assumeLocked()
 	}
 	m.resetLocked()
+}
+
+// assumeLocked assumes a mirror until SetMirror says otherwise. The first replies after a start
+// must not rest on one machine, because the other may have been promoted meanwhile.
+func (m *mirror) assumeLocked() {
+	if m.id != 0 {
+		return
+	}
+	if m.id = m.n.onlyMirror(); m.id != 0 {
+		m.resetLocked()
+	}
+}
+
+// exists also counts the mirror of a node that raft has made the leader before leading is called.
+func (m *mirror) exists() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.term == 0 && m.n.IsLeader() {
+		m.assumeLocked()
+	}
+	return m.id != 0
 }
 
 // onlyMirror returns the learner with the lowest ID if the configuration has one voter, and
@@ -209,10 +226,10 @@ func (n *Node) gate(index uint64) error {
 		return nil
 	}
 	m := &n.progress.mirror
-	if m.node() == 0 {
+	<-n.opened
+	if !m.exists() {
 		return nil
 	}
-	<-n.opened
 	began := time.Now()
 	for {
 		m.mu.Lock()

@@ -1,0 +1,8 @@
+package raft
+
+// ForgetLeading puts a leader's mirror back to the moment after its election, until remind.
+func (n *Node) ForgetLeading() (remind func()) {
+	n.SetMirror(0)
+	n.progress.mirror.leading(false, 0)
+	return func() { n.progress.mirror.leading(true, n.Term()) }
+}
