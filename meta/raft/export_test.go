@@ -6,3 +6,6 @@ func (n *Node) ForgetLeading() (remind func()) {
 	n.progress.mirror.leading(false, 0)
 	return func() { n.progress.mirror.leading(true, n.Term()) }
 }
+
+// Gate is what each command passes before it takes effect.
+func (n *Node) Gate(index uint64) error { return n.gate(index) }

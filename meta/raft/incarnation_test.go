@@ -116,6 +116,12 @@ func TestALeaderWaitsForItsMirrorBeforeItKnowsThatItLeads(t *testing.T) {
 		if _, err := one.Propose([]byte("alone"))(); err != nil || time.Since(began) < 8*time.Second {
 			c.t.Errorf("answered after %v without the mirror: %v", time.Since(began), err)
 		}
+
+		c.stop(1)
+		one.ForgetLeading()
+		if one.Gate(100) == nil {
+			c.t.Error("a command that was queued at the stop takes effect without the mirror")
+		}
 	})
 }
 

@@ -123,10 +123,11 @@ func (m *mirror) assumeLocked() {
 }
 
 // exists also counts the mirror of a node that raft has made the leader before leading is called.
+// A node that has stopped may have been in that state.
 func (m *mirror) exists() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.term == 0 && m.n.IsLeader() {
+	if m.term == 0 && (m.n.IsLeader() || m.n.Err() != nil) {
 		m.assumeLocked()
 	}
 	return m.id != 0
