@@ -5,6 +5,7 @@ package release
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -20,7 +21,8 @@ func roomForStates(known state, manifest []byte) int {
 	for _, text := range known.texts {
 		earlier += len(text)
 	}
-	return max(earlier, len(manifest)) + len(manifest)
+	paths, _ := json.Marshal(known.paths) // strings cannot fail
+	return max(earlier, len(manifest)) + len(manifest) + len(paths)
 }
 
 // isNearlyFull reports whether the directory or its quota may lack the room for a small Install.
