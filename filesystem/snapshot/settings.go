@@ -178,7 +178,7 @@ func (k *Manager) apply(ctx context.Context, settings []dirSetting, from string,
 // revive gives a restored tree the snapshot's settings, except where it replaces a directory. One
 // that was made anew may lack its policy by accident, so that returns. replaced may be 0.
 func revive(ctx context.Context, k *Manager, b *bringing, replaced, tree honeyant.Ino) error {
-	if replaced == 0 {
+	if replaced == 0 || len(b.settings) == 0 {
 		return k.apply(ctx, b.settings, b.from, tree)
 	}
 	present, err := k.settingsAround(ctx, b.to)
